@@ -186,10 +186,9 @@ target_sources(
     transfer/move_permissions.cpp
     transfer/node_source.cpp
     transfer/open_znodes.cpp
-    transfer/queue_merges.cpp
+    transfer/recipe_merges.cpp
     transfer/sequence_counters.cpp
     transfer/source_checks.cpp
-    transfer/store_overwrites.cpp
     transfer/target_types.cpp
     trees/edit.cpp
     trees/find.cpp

@@ -8,8 +8,7 @@
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/transfer/open_znodes.hpp"
-#include "cli/transfer/queue_merges.hpp"
-#include "cli/transfer/store_overwrites.hpp"
+#include "cli/transfer/recipe_merges.hpp"
 
 namespace zkr::cli {
 namespace {

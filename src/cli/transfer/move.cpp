@@ -12,7 +12,7 @@
 #include "cli/transfer/guarded_removal.hpp"
 #include "cli/transfer/live_tree.hpp"
 #include "cli/transfer/move_permissions.hpp"
-#include "cli/transfer/queue_merges.hpp"
+#include "cli/transfer/recipe_merges.hpp"
 #include "cli/transfer/source_checks.hpp"
 #include "cli/trees/config_guard.hpp"
 

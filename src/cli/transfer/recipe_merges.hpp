@@ -2,6 +2,7 @@
 
 #include "cli/transfer/importer.hpp"
 
+// Checks that a copy does not damage the recipes that its target already has.
 namespace zkr::cli {
 
 /// Checks that `work` does not mix a work queue with another state of a queue that the target already has. The head and the tail
@@ -16,5 +17,9 @@ namespace zkr::cli {
 /// another task, and only the user knows which.
 /// @par Errors  invalid_state: its detail names the task and says what to do.
 [[nodiscard]] result<void> check_tasks_are_new(importer& work);
+
+/// Checks that `work` overwrites a configuration store only with another store, as a restore from a copy does.
+/// @par Errors  invalid_state: its detail names the store and says what to do.
+[[nodiscard]] result<void> check_store_overwrites(importer& work);
 
 }  // namespace zkr::cli

@@ -104,6 +104,7 @@ class counter {
   ///
   /// No ID is ever returned twice to callers of allocate() on this znode, but IDs can be skipped. That happens after an
   /// error, and if the session ends before an addition is resolved, in which case the function reserves another block.
+  /// IDs repeat if the counter is lowered, deleted or restored from a backup.
   ///
   /// @param count The number of IDs, at least 1.
   /// @param wait Timeout (default: 15 s) and stop token.

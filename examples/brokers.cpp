@@ -69,11 +69,13 @@ int main(int argc, char** argv) try {
   std::stop_source stopping = stop_on_signal();
   const zkr::call_options until_stopped{.stop = stopping.get_token()};
 
-  auto client = zkr::client::connect({.hosts = argv[1], .session_timeout = 40s, .close_on_crash = true}).value();
+  const zkr::client_options options{
+      .hosts = argv[1], .session_timeout = 40s, .close_on_crash = true, .session_file = argv[4]};
+  auto client = zkr::client::connect(options, until_stopped).value();
   zkr::ensure_path(client, "/cluster/plan").value();
 
   // Start listening on the port before you register. The endpoint gets this host's name.
-  zkr::broker_registry registry(client, {.session_file = argv[4]});
+  zkr::broker_registry registry(client);
   const zkr::broker_info info{.endpoints = {{.port = std::stoi(argv[3])}}};
   auto registered = registry.register_broker(std::stoi(argv[2]), info, until_stopped).value();
   const zkr::subscription own = registered.observe([&](const zkr::registration_status& now) {
@@ -98,6 +100,8 @@ int main(int argc, char** argv) try {
   const zkr::registration_status last = registered.status();
   if (last.presence == zkr::presence::ended && last.problem) throw zkr::exception(*last.problem);
 } catch (const std::exception& problem) {
+  const auto* const ours = dynamic_cast<const zkr::exception*>(&problem);
+  if (ours != nullptr && ours->error().code() == zkr::errc::cancelled) return 0;  // by a signal during the startup
   std::cerr << problem.what() << '\n';
   return 1;
 }

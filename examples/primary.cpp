@@ -53,8 +53,10 @@ int main(int argc, char** argv) try {
   }
   const std::string name = argv[2];
   const std::stop_source stopping = stop_on_signal();
+  const zkr::call_options until_stopped{.stop = stopping.get_token()};
 
-  auto client = zkr::client::connect({.hosts = argv[1], .session_timeout = 40s, .close_on_crash = true}).value();
+  const zkr::client_options options{.hosts = argv[1], .session_timeout = 40s, .close_on_crash = true};
+  auto client = zkr::client::connect(options, until_stopped).value();
   zkr::ensure_path(client, "/service/state").value();
   zkr::leader_election election(client, {.path = "/service/election", .id = name});
 
@@ -64,9 +66,9 @@ int main(int argc, char** argv) try {
   });
 
   const auto term = [&](zkr::leadership& lead) { serve(client, lead, name); };
-  const auto end = election.run(term, {.stop = stopping.get_token()});
-  if (end.error().code() != zkr::errc::cancelled) end.value();  // throws
-} catch (const std::exception& problem) {
+  election.run(term, until_stopped).value();  // always ends with an error, which is thrown
+} catch (const zkr::exception& problem) {
+  if (problem.error().code() == zkr::errc::cancelled) return 0;  // by a signal
   std::cerr << problem.what() << '\n';
   return 1;
 }

@@ -3,6 +3,7 @@
 
 import os
 import re
+import socket
 import subprocess
 import sys
 import unittest
@@ -10,7 +11,7 @@ from pathlib import Path
 
 from node_requests import delete_unasked
 from servers import reserve_port
-from tool import FACTOR, TOOL, signal, tool_test, wait_until
+from tool import FACTOR, TOOL, companion_of, signal, tool_test, wait_until
 
 README = Path(__file__).resolve().parents[2] / "README.md"
 FOLDER = Path(sys.argv.pop(1))
@@ -103,6 +104,30 @@ class examples(tool_test):
         first.send(signal.SIGCONT)
         self.assertEqual(first.wait(), 1)
         self.assertRegex(first.err().splitlines()[-1], "^broker_registry .*node_exists.*9093")
+
+    def test_a_controller_whose_container_was_killed_frees_the_role_when_it_restarts(self):
+        words = (str(FOLDER / "example_brokers"), self.hosts_with_long_sessions(), "1", "9092", str(self.folder / "session"))
+        first = self.start(*words)
+        wait_until(lambda: "the plan has brokers 1" in first.out(), "the plan")
+        os.kill(wait_until(lambda: companion_of(first.pid), "the companion"), signal.SIGKILL)
+        first.send(signal.SIGKILL)
+        first.wait()
+        second = self.start(*words)
+        wait_until(lambda: "broker 1: controller" in second.out(), "the next controller")
+
+    def hosts_with_long_sessions(self):
+        timeout = f"{600 * FACTOR}s"
+        server = self.start(TOOL, "server", "--port", "0", "--min-session-timeout", timeout, "--max-session-timeout", timeout)
+        return wait_until(lambda: server.out().endswith("\n") and server.out(), "the server's address").split()[-1]
+
+    def test_sigterm_ends_the_wait_for_a_server(self):
+        for name, *words in (("primary", "a"), ("brokers", "1", "9092", str(self.folder / "session"))):
+            with self.subTest(name), socket.create_server(("127.0.0.1", 0)) as silent:
+                silent.settimeout(60 * FACTOR)
+                example = self.start(str(FOLDER / f"example_{name}"), f"127.0.0.1:{silent.getsockname()[1]}", *words)
+                with silent.accept()[0]:
+                    example.send(signal.SIGTERM)
+                    self.assertEqual(example.wait(), 0, example.err())
 
     def test_claim_election(self):
         for number in range(2):

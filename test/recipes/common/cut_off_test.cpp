@@ -14,7 +14,9 @@ namespace {
 using namespace std::chrono_literals;
 
 struct cut_off : server_fixture<::testing::Test> {
-  client zk = connect({.session_timeout = 2s});
+  cut_off() : server_fixture({.tick_time = 200ms * time_factor()}) {}
+
+  client zk = connect({.session_timeout = 2s * time_factor()});
   client other = connect();
   leader_election election{zk, {.path = "/e"}};
 };
@@ -23,14 +25,14 @@ TEST_F(cut_off, loses_a_leadership_in_three_lines) {
   const zkr::leadership lead = election.campaign().value();
   expire_session(zk);
   EXPECT_FALSE(lead.held());
-  EXPECT_TRUE(election.campaign({.timeout = 30s})) << "the client gets a new session";
+  EXPECT_TRUE(election.campaign({.timeout = 30s * time_factor()})) << "the client gets a new session";
   EXPECT_GE(zk.session().generation, 2U);
 }
 
 TEST_F(cut_off, the_fixture_never_lets_two_clients_lead) {
   const auto lead = election.campaign().value();
   auto overlapped = std::async(std::launch::async, [&] {
-    const auto next = leader_election(other, {.path = "/e"}).campaign({.timeout = 30s}).value();
+    const auto next = leader_election(other, {.path = "/e"}).campaign({.timeout = 30s * time_factor()}).value();
     return lead.held();
   });
   ASSERT_TRUE(eventually([&] { return other.children("/e").value().names.size() == 2; }));

@@ -306,9 +306,14 @@ TEST_F(LeaderElections, run_leads_again_and_again_until_it_is_stopped) {
 
 TEST_F(LeaderElections, run_pauses_between_terms_that_end_at_once) {
   int terms = 0;
-  EXPECT_EQ(code_of(election(one).run([&](leadership&) { ++terms; }, {.timeout = 300ms})), errc::timed_out);
-  EXPECT_GE(terms, 1);
-  EXPECT_LE(terms, 6) << "after 10, 20, 40, 80 and 160 ms";
+  std::stop_source stop;
+  const auto lead = [&](leadership&) {
+    if (++terms == 6) stop.request_stop();
+  };
+  const auto began = boot_clock::now();
+  EXPECT_EQ(code_of(election(one).run(lead, {.timeout = 20s * time_factor(), .stop = stop.get_token()})),
+            errc::cancelled);
+  EXPECT_GE(boot_clock::now() - began, 300ms) << "after 10, 20, 40, 80 and 160 ms";
 }
 
 TEST_F(LeaderElections, run_needs_a_function) { EXPECT_EQ(code_of(election(one).run({})), errc::invalid_argument); }

@@ -17,13 +17,15 @@ namespace {
 using namespace std::chrono_literals;
 
 struct compound : ::testing::Test {
-  server zookeeper = server::start({.tick_time = 50ms}).value();
+  const std::chrono::milliseconds session_timeout = 4s * time_factor();
+  server zookeeper = server::start({.tick_time = 50ms, .max_session_timeout = session_timeout}).value();
   client zk = connect();
   client other = connect();
 
   client connect(std::string chroot = {}) {
-    return client::connect(
-               {.hosts = zookeeper.connect_string() + chroot, .session_timeout = 4s, .chroot = missing_chroot::create})
+    return client::connect({.hosts = zookeeper.connect_string() + chroot,
+                            .session_timeout = session_timeout,
+                            .chroot = missing_chroot::create})
         .value();
   }
   fault_id add(fault_rule rule) { return zookeeper.faults().add(std::move(rule)).value(); }
@@ -86,7 +88,10 @@ TEST_F(compound, idempotent_writes_are_applied_once_whatever_is_lost) {
 TEST_F(compound, idempotent_writes_do_not_trust_a_member_that_lags) {
   ASSERT_TRUE(zk.create("/a", "old"));
   // The client comes back to a view that has the marker, but is older than the transaction.
-  add({.at = fault_point::create, .action = fault_action::delay_reply, .session_id = zk.session().id, .delay = 500ms});
+  add({.at = fault_point::create,
+       .action = fault_action::delay_reply,
+       .session_id = zk.session().id,
+       .delay = session_timeout / 4});
   add({.at = fault_point::multi, .action = fault_action::close_after, .session_id = zk.session().id});
   auto call = std::async(std::launch::async, [&] { return idempotent_commit(zk, transaction().set("/a", "mine", 0)); });
   ASSERT_TRUE(eventually([&] { return other.children("/").value().names.size() == 3; }));

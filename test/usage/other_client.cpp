@@ -55,6 +55,7 @@ class other_client {
     samples_.push_back(sample);
     if (options_) return;
     options.observer = nullptr;
+    options.session_file.clear();  // The sample has locked it.
     options_ = std::move(options);
     if (first_output_ != 0) return;
     change(false);  // connects, so that the sample cannot finish before the thread has begun

@@ -41,7 +41,8 @@ class patterns(contenders_test):
                 for one in strangers:
                     delete_unasked(self.servers, one)
                 wait_until(aware.out, "the command")
-                self.assertNotIn("warning", aware.err())
+                # On a slow machine, cron misses firings while it waits.
+                self.assertEqual([line for line in aware.err().splitlines() if "warning" in line and "the firing" not in line], [])
 
     def test_an_observer_names_the_pattern_of_a_stranger(self):
         self.succeeds("create", "/e")

@@ -71,8 +71,9 @@ class heartbeat_schedule {
     // A second transaction needs no distance from the first, and extends the lease by S. A move to another server takes that long.
     if (wanted.has_grants && of.transaction_extends(now, of.timeout() / 5)) return now;
     const auto regular = beat_acked_ + of.interval();
-    if (of.valid_until() - wanted.warn_before < regular && of.transaction_extends(now)) return now;
-    const bool runs_low = wanted.has_grants && of.valid_until() - wanted.renew_before < regular;
+    // Subtracting from the end of the lease would overflow in a resumed session that has no lease yet.
+    if (of.valid_until() < regular + wanted.warn_before && of.transaction_extends(now)) return now;
+    const bool runs_low = wanted.has_grants && of.valid_until() < regular + wanted.renew_before;
     return runs_low ? std::min(regular, of.renewable_at(now)) : regular;
   }
 

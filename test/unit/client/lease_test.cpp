@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "client/lease/heartbeat_schedule.hpp"
+
 namespace zkr::detail {
 namespace {
 
@@ -209,6 +211,15 @@ TEST(lease, link_is_ready_when_a_transaction_would_extend_it) {
   EXPECT_FALSE(one.link_ready(at(1s), at(1s)));
   EXPECT_TRUE(one.link_ready(at(1100ms), at(1100ms)));
   EXPECT_FALSE(one.link_ready(at(5s), at(5s)));  // the touch is too old to prove anything beyond now
+}
+
+TEST(lease, a_resumed_session_without_a_lease_is_renewed_as_soon_as_a_contender_needs_it) {
+  lease one;
+  one.reattached({.timeout = timeout}, at(0ms));
+  heartbeat_schedule schedule;
+  schedule.answered(at(1ms), false);  // a read
+  schedule.keep_warm(1);
+  EXPECT_EQ(schedule.next_due(at(2ms), true, one, {.warn_before = margin}), at(2ms));
 }
 
 }  // namespace

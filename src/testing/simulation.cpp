@@ -57,7 +57,11 @@ class simulation::world {
 // NOLINTNEXTLINE(performance-unnecessary-value-param): the signature is part of the released interface
 simulation::simulation(simulation_options options) : world_(std::make_unique<world>(options)) {}
 simulation::~simulation() {
-  for (const auto& one : world_->processes) one->block_handlers(false);
+  // This passes the work that the processes hold back to the clock, which drops it below.
+  for (const auto& one : world_->processes) {
+    one->block_handlers(false);
+    one->resume();
+  }
   // The destructors of work and handlers may still use the network, and may add more of both.
   const auto end_clients = [this] {
     bool has_freed = false;

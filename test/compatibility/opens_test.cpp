@@ -27,8 +27,9 @@ struct earlier_release : ::testing::TestWithParam<std::string> {
     std::filesystem::remove_all(folder);
     std::filesystem::copy(std::string(ZKR_FILES) + "/" + GetParam() + "/files", folder,
                           std::filesystem::copy_options::recursive);
+    // git keeps only the execute bit.
     std::filesystem::permissions(folder / "ticket",
-                                 std::filesystem::perms::owner_read);  // git keeps no more than the x
+                                 std::filesystem::perms::owner_read | std::filesystem::perms::owner_write);
   }
   ~earlier_release() override {
     std::error_code ignored;

@@ -1,6 +1,8 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <array>
 #include <csignal>
 #include <deque>
 #include <fstream>
@@ -48,12 +50,17 @@ class apache_servers final : public servers {
   std::unique_ptr<channel> connect(role to) override {
     return std::make_unique<socket_channel>(members_[number_of(to)].port());
   }
-  void stall(role of, direction way) override { links_[number_of(of)].stall(way); }
+  void stall(role of, direction way) override {
+    for (auto& one : links_.at(number_of(of))) one.stall(way);
+  }
   void await_forwarded(role by, std::string_view bytes) override {
-    EXPECT_TRUE(eventually([&] { return links_[number_of(by)].holds(bytes); }));
+    const auto holds = [bytes](link_relay& one) { return one.holds(bytes); };
+    EXPECT_TRUE(eventually([&] { return std::ranges::any_of(links_.at(number_of(by)), holds); }));
   }
   void end_stalls(direction way) override {
-    for (auto& one : links_) one.end_stall(way);
+    for (auto& of_server : links_) {
+      for (auto& one : of_server) one.end_stall(way);
+    }
   }
   void restart_leader() override {
     const auto& killed = members_[leader_];
@@ -69,7 +76,8 @@ class apache_servers final : public servers {
   const bool has_local_sessions;
 
  private:
-  /// Each server's zoo.cfg names its own relay as the quorum port of all other servers.
+  /// Each server's zoo.cfg names a relay as the quorum port of each other server. One relay for all of them could connect it to a
+  /// leader that it has not voted for, and the third voter would then never find a majority for that leader.
   void configure() {
     const auto first = free_ports(16);
     const auto port = [first](std::size_t kind, std::size_t server) {
@@ -87,14 +95,17 @@ class apache_servers final : public servers {
     write_ensemble(folder_, plan).value();
     for (std::size_t i = 0; i <= observer_number; ++i) {
       const bool votes = i != observer_number;
-      const auto followed = votes ? quorum : observers;
-      const auto relay =
-          links_.emplace_back(std::vector{port(followed, 0), port(followed, 1), port(followed, 2)}).port();
+      const auto relay_to = [this, i](std::vector<std::uint16_t> targets) {
+        return links_.at(i).emplace_back(std::move(targets)).port();
+      };
       std::ofstream config(fmt::format("{}/member-{}/zoo.cfg", folder_, i + 1), std::ios::app);
-      config << fmt::format("forceSync=no\nobserverMasterPort={}\n", votes ? port(observers, i) : relay);
+      config << fmt::format(
+          "forceSync=no\nobserverMasterPort={}\n",
+          votes ? port(observers, i) : relay_to({port(observers, 0), port(observers, 1), port(observers, 2)}));
       if (has_local_sessions) config << "localSessionsEnabled=true\nlocalSessionsUpgradingEnabled=true\n";
       for (std::size_t other = 0; other <= observer_number; ++other) {
-        config << fmt::format("server.{}=127.0.0.1:{}:{}:{}\n", other + 1, other == i ? port(quorum, i) : relay,
+        config << fmt::format("server.{}=127.0.0.1:{}:{}:{}\n", other + 1,
+                              votes && other != i ? relay_to({port(quorum, other)}) : port(quorum, other),
                               port(election, other), other == observer_number ? "observer" : "participant");
       }
     }
@@ -111,11 +122,13 @@ class apache_servers final : public servers {
     };
     EXPECT_TRUE(eventually(all_serve, very_long));
   }
-  [[nodiscard]] std::size_t number_of(role which) const { return number_in(which, leader_, links_.back().target()); }
+  [[nodiscard]] std::size_t number_of(role which) const {
+    return number_in(which, leader_, links_.back().front().target());
+  }
 
   const apache_installation installation_ = apache_installation::find().value();
   std::string folder_ = std::filesystem::temp_directory_path() / "zkr-beliefs-XXXXXX";
-  std::deque<link_relay> links_;
+  std::array<std::deque<link_relay>, observer_number + 1> links_;  ///< By the server that follows.
   std::vector<ensemble_member> members_;
   std::size_t leader_ = 0;
 };

@@ -17,8 +17,7 @@ namespace zkr::testing::beliefs {
 /// Carries the connection from an Apache server to the one that it follows, and can hold back either direction.
 class link_relay {
  public:
-  /// Connects to the first of the loopback ports `targets` that is open. Only a leader listens on its quorum port, and only a
-  /// follower on its `observerMasterPort`.
+  /// Connects to the first of the loopback ports `targets` that is open. Only a follower listens on its `observerMasterPort`.
   explicit link_relay(std::vector<std::uint16_t> targets);
   link_relay(const link_relay&) = delete;
   link_relay& operator=(const link_relay&) = delete;

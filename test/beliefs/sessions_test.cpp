@@ -65,7 +65,12 @@ TEST_F(sessions, a_forwarded_write_does_not_renew_the_session) {
 TEST_F(sessions, an_expired_session_gets_replies_to_reads_but_commits_nothing) {
   auto one = holder(role::follower);
   ensemble.stall(role::follower, direction::from_leader);
-  await_deletion(path);
+  // Every 10 s, Apache closes the connections that have been idle for their session's timeout.
+  for (int i = 0; i < 100 && exists(path); ++i) {
+    EXPECT_EQ(one.call(wire::exists_request{path}), errc::ok);
+    ensemble.idle(tick);
+  }
+  EXPECT_FALSE(exists(path));
   EXPECT_EQ(one.call(wire::exists_request{path}), errc::ok);
   EXPECT_FALSE(wire_session(role::other_follower, one).accepted());
   ensemble.stall(role::follower, direction::to_leader);

@@ -99,9 +99,11 @@ int main(int argc, char** argv) try {
 
   const zkr::registration_status last = registered.status();
   if (last.presence == zkr::presence::ended && last.problem) throw zkr::exception(*last.problem);
+} catch (const zkr::exception& problem) {
+  if (problem.error().code() == zkr::errc::cancelled) return 0;  // by a signal during the startup
+  std::cerr << problem.what() << '\n';
+  return 1;
 } catch (const std::exception& problem) {
-  const auto* const ours = dynamic_cast<const zkr::exception*>(&problem);
-  if (ours != nullptr && ours->error().code() == zkr::errc::cancelled) return 0;  // by a signal during the startup
   std::cerr << problem.what() << '\n';
   return 1;
 }

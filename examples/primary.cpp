@@ -71,5 +71,8 @@ int main(int argc, char** argv) try {
   if (problem.error().code() == zkr::errc::cancelled) return 0;  // by a signal
   std::cerr << problem.what() << '\n';
   return 1;
+} catch (const std::exception& problem) {
+  std::cerr << problem.what() << '\n';
+  return 1;
 }
 // end

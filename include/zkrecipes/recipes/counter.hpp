@@ -102,9 +102,9 @@ class counter {
 
   /// Reserves `count` consecutive IDs, starting at the current value, and advances the counter by `count`.
   ///
-  /// No ID is ever returned twice to callers of allocate() on this znode, but IDs can be skipped. That happens after an
-  /// error, and if the session ends before an addition is resolved, in which case the function reserves another block.
-  /// IDs repeat if the counter is lowered, deleted or restored from a backup.
+  /// Unless the counter is lowered, deleted or restored from a backup, the calls on this znode never return an ID twice.
+  /// IDs can be skipped. That happens after an error, and if the session ends before an addition is resolved, in which
+  /// case the function reserves another block.
   ///
   /// @param count The number of IDs, at least 1.
   /// @param wait Timeout (default: 15 s) and stop token.

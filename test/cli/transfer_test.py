@@ -9,6 +9,7 @@ import signal
 import stat
 import struct
 import subprocess
+import time
 import unittest
 
 import apache
@@ -589,6 +590,13 @@ class live_applications(transfer_test):
                 self.assertEqual(status, expected, said)
                 self.assertIn(says, said)
 
+    def test_a_store_is_not_overwritten_if_the_read_of_its_index_times_out(self):
+        self.succeeds("config", "set", "/store", "key=1")
+        timeout = 2 * FACTOR
+        status, said = self.beside(lambda: time.sleep(1.5 * timeout), read_of("/store"), "--timeout", f"{timeout}s", "set", "/store", "x")
+        self.assertEqual(status, 1, said)
+        self.assertEqual(self.succeeds("config", "get", "/store", "key"), "1")
+
     def test_only_a_store_overwrites_a_store(self):
         self.succeeds("config", "set", "/app/store", "key=1")
         self.succeeds("cp", "/app", "/backup")
@@ -602,6 +610,9 @@ class live_applications(transfer_test):
         file = self.folder / "plain.jsonl"
         file.write_bytes(json_lines({"path": "/app/store"}))
         self.fails(1, "use zkr config set /app/store", "import", str(file), "--replace")
+        self.succeeds("config", "set", "/damaged", "key=3")
+        self.here.succeed([delete("/damaged/" + self.succeeds("ls", "/damaged").strip())])
+        self.fails(1, "the source lacks the piece", "cp", "/damaged", "/app/store", "--replace")
         self.assertEqual(self.succeeds("export", "/app"), before)
 
         self.succeeds("cp", "/plain", "/app", "--keep")

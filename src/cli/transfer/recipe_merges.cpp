@@ -12,6 +12,7 @@
 #include "cli/status/config_status.hpp"
 #include "cli/status/queue_status.hpp"
 #include "cli/trees/config_guard.hpp"
+#include "recipes/config_store/config_index.hpp"
 #include "recipes/work_queue/layout.hpp"
 #include "zkrecipes/path.hpp"
 
@@ -122,6 +123,27 @@ result<std::vector<std::size_t>> find_overwritten_indexes(const importer& work) 
   return indexes;
 }
 
+/// Checks that the store at `path` has a whole current generation once its index is `data`.
+result<void> check_new_index(const importer& work, const std::string& path, std::string_view data) {
+  const auto index = recipes::parse_index(data);
+  if (!index || index->entries.empty()) return error(errc::invalid_state, {}, {}, store_refusal(path, path));
+  operations target = work.target();
+  for (const auto& piece : recipes::part_paths(path, index->entries.front())) {
+    if (work.source().find(piece)) continue;
+    // An interrupted move may have deleted the source's piece.
+    const auto found = target.exists(piece);
+    if (code_of(found) == errc::no_node) {
+      return error(
+          errc::invalid_state, {}, {},
+          fmt::format("the source lacks the piece {} of its configuration, so it would damage the store {}; copy "
+                      "a whole store, or use zkr config publish",
+                      node_name(piece), path));
+    }
+    if (!found) return found.error();
+  }
+  return {};
+}
+
 }  // namespace
 
 result<bool> has_tasks(importer& work) {
@@ -167,17 +189,16 @@ result<void> check_store_overwrites(importer& work) {
   for (const std::size_t which : *indexes) {
     const auto wanted = from.read(which);
     if (!wanted) return wanted.error();
-    const std::string& path = entries[which].path;
-    if (!is_config_index(wanted->data.value_or("")))
-      return error(errc::invalid_state, {}, {}, store_refusal(path, path));
+    if (auto checked = check_new_index(work, entries[which].path, wanted->data.value_or("")); !checked) return checked;
   }
   // A piece that comes with its parent has been checked above.
   for (std::size_t i = 0; i < entries.size(); ++i) {
     const std::string& path = entries[i].path;
     if (entries[i].parent != node_source::no_parent || !is_config_piece(node_name(path))) continue;
     if (!work.is_in_the_way(i) || !work.is_to_be_written(i)) continue;
-    if (const auto store = config_store_of(work.target(), path))
-      return error(errc::invalid_state, {}, {}, store_refusal(path, *store));
+    const auto store = config_store_of(work.target(), path);
+    if (!store) return store.error();
+    if (!store->empty()) return error(errc::invalid_state, {}, {}, store_refusal(path, *store));
   }
   return {};
 }

@@ -21,7 +21,8 @@ namespace zkr::cli {
 /// Fails with a message if `path` is one of the znodes in which a configuration store keeps its data. @return an exit status.
 [[nodiscard]] inline int reject_config_store(const operations& with, const std::string& path) {
   const auto store = config_store_of(with, path);
-  if (!store) return exit_status::ok;
+  if (!store) return complain(store.error());
+  if (store->empty()) return exit_status::ok;
   return exit_with(exit_status::failure, "{}", printable(store_refusal(path, *store)));
 }
 

@@ -130,6 +130,7 @@ target_sources(
     run/handoff_command.cpp
     run/job_arguments.cpp
     run/job_command.cpp
+    run/left_path_check.cpp
     run/lock_command.cpp
     run/lock_wait.cpp
     run/register_command.cpp

@@ -142,6 +142,23 @@ class patterns(contenders_test):
         self.assertEqual(warning["about"], "/app/orders")
         self.assertIn("--temporary-path", warning["advice"])
 
+    def test_the_first_call_on_a_path_warns_if_very_many_stay_beside_it(self):
+        def warnings(*words):
+            run = self.zkr(*words, "--", "true")
+            self.assertEqual(run.returncode, 0, run.stderr)
+            return run.stderr.decode()
+
+        self.succeeds("create", "/orders")
+        self.session().call_all([create(f"/orders/{one}", "") for one in range(998)])
+        self.assertEqual(warnings("lock", "/orders/998"), "")
+        kinds = ("lock", "/orders/a"), ("lock", "/orders/b/lock"), ("lock", "/orders/c", "--permits", "2"), ("elect", "/orders/d")
+        for count, words in enumerate(kinds, 1000):
+            self.assertRegex(warnings(*words), f"^zkr: warning: {words[1][:9]} is one of {count} znodes in /orders, .* --temporary-path\n$")
+            self.assertEqual(warnings(*words), "")
+        self.assertEqual(warnings("lock", "/orders/b/other"), "")
+        self.assertEqual(warnings("lock", "/orders/e", "--temporary-path"), "")
+        self.assertEqual(warnings("lock", "/orders/f", "--once-per", "1h"), "")
+
     def test_the_name_of_a_client_is_no_pattern(self):
         for verb, option, name, pattern in (("lock", "--own-pattern", "kazoo", "__lock__"), ("elect", "--extra-pattern", "Curator", "latch-")):
             run = self.zkr(verb, f"/{verb}", option, name, "--", "true")

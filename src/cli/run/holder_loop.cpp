@@ -10,6 +10,7 @@
 #include "cli/run/command_loop.hpp"
 #include "cli/run/event_printer.hpp"
 #include "cli/run/holder.hpp"
+#include "cli/run/left_path_check.hpp"
 #include "cli/status/job_status.hpp"
 #include "core/ascii.hpp"
 #include "zkrecipes/turn.hpp"
@@ -220,13 +221,15 @@ void holder_loop::on_acquired(result<grant> end, time_point at) {
   } else {
     auto wait = remaining_wait();
     wait.timeout = end->remaining();
-    rival_check_ =
-        std::jthread([this, post = poster(), on = operations(client_), granted = *std::move(end), at, wait]() mutable {
-          auto alone = check_for_rivals(on, settings_, settings_.acquisition.place, wait);
-          post([this, granted = std::move(granted), at, alone = std::move(alone)]() mutable {
-            on_checked(std::move(granted), at, alone);
-          });
-        });
+    rival_check_ = std::jthread([this, post = poster(), on = operations(client_), granted = *std::move(end), at,
+                                 wait]() mutable {
+      auto warning = check_for_left_paths(on, settings_, granted, wait);
+      auto alone = check_for_rivals(on, settings_, settings_.acquisition.place, wait);
+      post([this, granted = std::move(granted), at, alone = std::move(alone), warning = std::move(warning)]() mutable {
+        if (!warning.empty()) print_message("warning: {}", warning);
+        on_checked(std::move(granted), at, alone);
+      });
+    });
   }
 }
 

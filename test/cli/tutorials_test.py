@@ -94,7 +94,9 @@ class tutorials(unittest.TestCase):
         self.start_shell()
         for step in STEP.findall(text)[:2]:  # the script and the server
             self.run_step(*step)
-        self.run_step(command.replace("make-report", "echo done") + " && cat report-*\n", "...: published\ndone")
+        run = command.replace("make-report", "echo done")
+        # The run deletes the draft of an earlier run, but not that of a later one.
+        self.run_step(f"touch .draft-1 .draft-9999 && {run} && cat report-* && echo .draft-*\n", "...: published\ndone\n.draft-9999")
 
 
 if __name__ == "__main__":

@@ -151,13 +151,17 @@ class patterns(contenders_test):
         self.succeeds("create", "/orders")
         self.session().call_all([create(f"/orders/{one}", "") for one in range(998)])
         self.assertEqual(warnings("lock", "/orders/998"), "")
-        kinds = ("lock", "/orders/a"), ("lock", "/orders/b/lock"), ("lock", "/orders/c", "--permits", "2"), ("elect", "/orders/d")
+        kinds = (("lock", "/orders/a"), ("lock", "/orders/b/lock"), ("lock", "/orders/c", "--permits", "2"), ("elect", "/orders/d"),
+                 ("lock", "/orders/e/lock", "--temporary-path"))
         for count, words in enumerate(kinds, 1000):
             self.assertRegex(warnings(*words), f"^zkr: warning: {words[1][:9]} is one of {count} znodes in /orders, .* --temporary-path\n$")
             self.assertEqual(warnings(*words), "")
         self.assertEqual(warnings("lock", "/orders/b/other"), "")
-        self.assertEqual(warnings("lock", "/orders/e", "--temporary-path"), "")
-        self.assertEqual(warnings("lock", "/orders/f", "--once-per", "1h"), "")
+        self.assertEqual(warnings("lock", "/orders/g", "--temporary-path"), "")
+        self.succeeds("set", "/orders/1", "an application's own znode")
+        self.assertEqual(warnings("lock", "/orders/1/lock"), "")
+        self.succeeds("reserve", "/orders/h", "run", "--idle-limit", "1h", "--temporary-path")
+        self.assertEqual(warnings("lock", "/orders/h", "--reserved", "run"), "")
 
     def test_the_name_of_a_client_is_no_pattern(self):
         for verb, option, name, pattern in (("lock", "--own-pattern", "kazoo", "__lock__"), ("elect", "--extra-pattern", "Curator", "latch-")):

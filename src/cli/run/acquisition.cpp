@@ -67,6 +67,7 @@ recipes::queue_patience patience_of(wait_mode mode) {
 acquisition reserved_lock(const contender_options& contender) {
   auto lock = lock_acquisition(lock_kind::exclusive, contender, wait_mode::wait);
   lock.access.needed |= perms::write;
+  lock.checks_left_paths = false;  // A step does not know the options with which the path was created.
   return lock;
 }
 
@@ -86,7 +87,8 @@ acquisition leadership_acquisition(election_kind kind, const contender_options& 
           .resource_name = "the leadership of",
           .waiting = "is a candidate at",
           .holding = "leads",
-          .place = kind == election_kind::claim ? holder_place::claim : holder_place::queue};
+          .place = kind == election_kind::claim ? holder_place::claim : holder_place::queue,
+          .checks_left_paths = kind != election_kind::claim};
 }
 
 acquisition lock_acquisition(lock_kind kind, const contender_options& contender, wait_mode mode) {
@@ -190,6 +192,7 @@ acquisition job_acquisition(const scheduled_job_options& options, const contende
   };
   // The history is a sibling of the lock, and is updated in place.
   job.access.needed |= perms::write;
+  job.checks_left_paths = false;  // Its history stays in any case.
   job.access.relied_on.emplace_back(parent_path(options.path));
   job.access.relied_on.push_back(recipes::job_history_path(options.path));
   if (how == recipes::job_wait::for_firing) job.waiting = "is waiting for the next firing of";

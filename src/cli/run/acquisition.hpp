@@ -25,6 +25,7 @@ struct acquisition {
   std::string_view waiting;        ///< "ID ... PATH"
   std::string_view holding;        ///< "ID ..., fencing token N" and "ID no longer ..."
   holder_place place = holder_place::queue;
+  bool checks_left_paths = true;  ///< See check_for_left_paths().
 };
 
 enum class lock_kind { exclusive, shared };

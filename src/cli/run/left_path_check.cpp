@@ -9,23 +9,27 @@
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
+namespace {
+
+/// An application's own znode usually has data, and an older one has lost children.
+bool looks_new(const stat_t& stat) { return stat.data_length == 0 && stat.cversion == stat.num_children; }
+
+}  // namespace
 
 std::string check_for_left_paths(operations on, const holder_settings& own, const grant& granted,
                                  const call_options& wait) {
-  const bool is_first = own.acquisition.place != holder_place::claim && granted.path().ends_with("0000000000");
-  if (!is_first || own.temporary_path || own.job) return {};
+  if (!own.acquisition.checks_left_paths || !granted.path().ends_with("0000000000")) return {};
+  auto stat = on.exists(own.path, {}, wait);
   // The changing name may be in the middle, as in /orders/17/lock.
-  for (std::string_view path = own.path; path.size() > 1; path = parent_path(path)) {
-    const auto parent = on.exists(std::string(parent_path(path)), {}, wait);
-    if (!parent) break;
-    if (std::cmp_greater_equal(parent->num_children, detail::left_paths::many)) {
-      return fmt::format(
-          "{} is one of {} znodes in {}, and stays until you delete it; if each call has a new name, put that name "
-          "last "
-          "in PATH, and add --temporary-path",
-          printable(path), parent->num_children, printable(parent_path(path)));
-    }
-    if (parent->num_children > 1) break;
+  for (std::string_view path = own.path; path.size() > 1 && stat && looks_new(*stat); path = parent_path(path)) {
+    stat = on.exists(std::string(parent_path(path)), {}, wait);
+    if (!stat || stat->num_children == 1) continue;
+    const bool stays = !own.temporary_path || path != own.path;
+    if (!stays || std::cmp_less(stat->num_children, detail::left_paths::many)) break;
+    return fmt::format(
+        "{} is one of {} znodes in {}, and stays until you delete it; if each call has a new name, put that name last "
+        "in PATH, and use --temporary-path",
+        printable(path), stat->num_children, printable(parent_path(path)));
   }
   return {};
 }

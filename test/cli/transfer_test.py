@@ -611,8 +611,12 @@ class live_applications(transfer_test):
         file.write_bytes(json_lines({"path": "/app/store"}))
         self.fails(1, "use zkr config set /app/store", "import", str(file), "--replace")
         self.succeeds("config", "set", "/damaged", "key=3")
-        self.here.succeed([delete("/damaged/" + self.succeeds("ls", "/damaged").strip())])
-        self.fails(1, "the source lacks the piece", "cp", "/damaged", "/app/store", "--replace")
+        bad_piece = "/damaged/" + self.succeeds("ls", "/damaged").strip()
+        for damage in set_data(bad_piece, "key=4\n"), delete(bad_piece):
+            self.here.succeed([damage])
+            self.fails(1, "the source's configuration is damaged", "cp", "/damaged", "/app/store", "--replace")
+        for options in (), ("-r",):
+            self.fails(1, "zkr rm -r /app/store", "rm", *options, piece)
         self.assertEqual(self.succeeds("export", "/app"), before)
 
         self.succeeds("cp", "/plain", "/app", "--keep")
@@ -621,6 +625,20 @@ class live_applications(transfer_test):
         self.assertEqual(self.succeeds("config", "get", "/app/store", "key"), "1")
         self.warnings("cp", "/backup", "/plain", "--replace")
         self.assertEqual(self.succeeds("config", "get", "/plain/store", "key"), "1")
+        self.succeeds("rm", "-r", piece, "/app/store")
+        self.assertFalse(self.here.exists("/app/store"))
+
+    def test_a_store_stays_readable_wherever_its_restore_is_killed(self):
+        self.succeeds("config", "set", "/new", "key=new")
+        for verb in "cp", "mirror":
+            seen = []
+            while "new" not in seen:
+                store = f"/{verb}{len(seen)}"
+                self.succeeds("config", "set", store, "key=old")
+                self.interrupted(fault(len(seen), True, True, True), verb, "/new", store, *["--replace"] * (verb == "cp"))
+                seen.append(self.succeeds("config", "get", store, "key"))
+                self.assertLess(len(seen), 20)
+            self.assertEqual(seen[0], "old")
 
     def test_the_history_of_a_job_is_not_left_behind(self):
         self.here.write({"/job": znode(), "/job-runs": znode(HISTORY.encode())})

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <set>
 
 #include "cli/breaking/owner_check.hpp"
 #include "cli/breaking/tree_removal.hpp"
@@ -205,14 +206,15 @@ int remove(const connection_settings& settings, client& with, removal_arguments 
     if (!removed)
       status = complain(removed.error(), has_children ? "use --recursive to delete its descendants too" : "");
   };
-  if (!given.recursive) {
-    std::erase_if(given.paths, [&](const std::string& path) {
-      const bool is_rejected = is_config_piece(node_name(path)) && reject_config_store(with, path) != exit_status::ok;
-      if (is_rejected) status = exit_status::failure;
-      return is_rejected;
-    });
-    given.paths = paths_not_in_use(with, given.paths, take);
-  }
+  const std::set<std::string> trees_named =
+      given.recursive ? std::set(given.paths.begin(), given.paths.end()) : std::set<std::string>();
+  std::erase_if(given.paths, [&](const std::string& path) {
+    if (!is_config_piece(node_name(path)) || trees_named.contains(std::string(parent_path(path)))) return false;
+    const bool is_rejected = reject_config_store(with, path) != exit_status::ok;
+    if (is_rejected) status = exit_status::failure;
+    return is_rejected;
+  });
+  if (!given.recursive) given.paths = paths_not_in_use(with, given.paths, take);
   tree_removal trees(settings, with);
   for (const std::string& path : given.paths) {
     if (given.recursive) {

@@ -269,6 +269,7 @@ result<void> importer::write() {
     if (signals.read()) window_.fail(error(errc::cancelled, verb_, {}, "interrupted by a signal"));
     if (window_.ok()) write_entry(i);
   }
+  if (window_.finish()) replace_indexes();
   if (window_.finish() && carries_counters_) {
     if (auto raised = raise_counters(with_, counter_goals(), shown_); !raised) window_.fail(std::move(raised).error());
   }
@@ -307,7 +308,10 @@ void importer::write_entry(std::size_t which) {
   if (!node) return window_.fail(node.error());
   const std::size_t bytes = data_bytes(*node);
   if (bytes > usual_bytes ? !window_.finish() : !window_.admit()) return;
-  if (states_[which] == state::exists) {
+  if (std::ranges::binary_search(possible_stores_, which) && states_[which] == state::exists && node->data &&
+      is_config_index(*node->data)) {
+    new_indexes_.emplace_back(which, *std::move(node));
+  } else if (states_[which] == state::exists) {
     replace(which, *std::move(node));
   } else if (states_[which] == state::empty_root) {
     detail::async_set_nullable(with_, "/", std::move(node->data), root_version_,
@@ -356,6 +360,12 @@ void importer::replace(std::size_t which, exported_node node) {
     deferred_acls_.push_back(which);
   } else {
     with_.async_set_acl(entry(which).path, std::move(node.acl), any_version, sending<void>({which, effect::acl_set}));
+  }
+}
+
+void importer::replace_indexes() {
+  for (auto& [which, node] : std::exchange(new_indexes_, {})) {
+    if (window_.admit()) replace(which, std::move(node));
   }
 }
 

@@ -112,6 +112,7 @@ class importer {
   void write_entry(std::size_t which);
   void create(std::size_t which, exported_node node);
   void replace(std::size_t which, exported_node node);
+  void replace_indexes();
   void keep(std::size_t which);
   void apply_deferred_acls();
   [[nodiscard]] bool may_reveal_login() const;
@@ -133,7 +134,9 @@ class importer {
   std::vector<std::pair<std::size_t, stat_t>> found_;    ///< The existing znodes whose metadata is readable, in order.
   std::optional<std::vector<existing_leaf>> recreated_;  ///< Set by `require_persistent_leaves`.
   std::vector<std::size_t> bare_parents_;                ///< The znodes for `check_lock_parents`.
-  std::vector<std::size_t> possible_stores_;
+  std::vector<std::size_t> possible_stores_;             ///< In order.
+  /// An existing store gets its new index after all pieces, so that it stays readable during the copy and after a failure.
+  std::vector<std::pair<std::size_t, exported_node>> new_indexes_;
   /// The znodes that were overwritten with data and get no children. Those that have never had children are not containers
   /// that the server would delete.
   node_tally used_leaves_;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -123,25 +124,32 @@ result<std::vector<std::size_t>> find_overwritten_indexes(const importer& work) 
   return indexes;
 }
 
-/// Checks that the store at `path` has a whole current generation once its index is `data`.
-result<void> check_new_index(const importer& work, const std::string& path, std::string_view data) {
-  const auto index = recipes::parse_index(data);
-  if (!index || index->entries.empty()) return error(errc::invalid_state, {}, {}, store_refusal(path, path));
-  operations target = work.target();
-  for (const auto& piece : recipes::part_paths(path, index->entries.front())) {
-    if (work.source().find(piece)) continue;
-    // An interrupted move may have deleted the source's piece.
-    const auto found = target.exists(piece);
-    if (code_of(found) == errc::no_node) {
-      return error(
-          errc::invalid_state, {}, {},
-          fmt::format("the source lacks the piece {} of its configuration, so it would damage the store {}; copy "
-                      "a whole store, or use zkr config publish",
-                      node_name(piece), path));
-    }
-    if (!found) return found.error();
+/// Returns the data that the target will have at `path`. An interrupted move may have deleted the source's znode.
+result<std::string> data_after_copy(importer& work, const std::string& path) {
+  if (const auto which = work.source().find(path)) {
+    auto wanted = work.source().read(*which);
+    if (!wanted) return wanted.error();
+    return std::move(wanted->data).value_or("");
   }
-  return {};
+  auto kept = operations(work.target()).get(path);
+  if (!kept) return kept.error();
+  return std::move(kept->data);
+}
+
+result<void> check_pieces(importer& work, const std::string& path, const recipes::config_entry& current) {
+  std::vector<std::string> pieces;
+  for (const auto& piece : recipes::part_paths(path, current)) {
+    auto data = data_after_copy(work, piece);
+    if (code_of(data) == errc::no_node) break;
+    if (!data) return data.error();
+    pieces.push_back(*std::move(data));
+  }
+  if (recipes::assemble(pieces, current)) return {};
+  return error(
+      errc::invalid_state, {}, {},
+      fmt::format("the source's configuration is damaged or has just changed, so it would damage the store {}; "
+                  "copy an intact store, or use zkr config publish",
+                  path));
 }
 
 }  // namespace
@@ -185,11 +193,25 @@ result<void> check_store_overwrites(importer& work) {
   const auto& entries = from.entries();
   const auto indexes = find_overwritten_indexes(work);
   if (!indexes) return indexes.error();
+  std::map<std::size_t, recipes::config_entry> generations;
   from.expect(*indexes);
   for (const std::size_t which : *indexes) {
     const auto wanted = from.read(which);
     if (!wanted) return wanted.error();
-    if (auto checked = check_new_index(work, entries[which].path, wanted->data.value_or("")); !checked) return checked;
+    const std::string& path = entries[which].path;
+    const auto index = recipes::parse_index(wanted->data.value_or(""));
+    if (!index || index->entries.empty()) return error(errc::invalid_state, {}, {}, store_refusal(path, path));
+    generations.emplace(which, index->entries.front());
+  }
+  std::vector<std::size_t> pieces;
+  for (const auto& [which, current] : generations) {
+    for (const auto& piece : recipes::part_paths(entries[which].path, current)) {
+      if (const auto found = from.find(piece)) pieces.push_back(*found);
+    }
+  }
+  from.expect(std::move(pieces));
+  for (const auto& [which, current] : generations) {
+    if (auto checked = check_pieces(work, entries[which].path, current); !checked) return checked;
   }
   // A piece that comes with its parent has been checked above.
   for (std::size_t i = 0; i < entries.size(); ++i) {

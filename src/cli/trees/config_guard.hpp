@@ -14,7 +14,7 @@ namespace zkr::cli {
 [[nodiscard]] inline std::string store_refusal(const std::string& path, const std::string& store) {
   return fmt::format(
       "{0} holds the internal data of a configuration store, and changing it would damage the store; use "
-      "zkr config set {1} KEY=VALUE or zkr config publish {1}",
+      "zkr config set {1} KEY=VALUE or zkr config publish {1}, or delete the whole store first with zkr rm -r {1}",
       path, shell_word(store));
 }
 

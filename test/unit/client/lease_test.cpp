@@ -222,5 +222,15 @@ TEST(lease, a_resumed_session_without_a_lease_is_renewed_as_soon_as_a_contender_
   EXPECT_EQ(schedule.next_due(at(2ms), true, one, {.warn_before = margin}), at(2ms));
 }
 
+TEST(lease, a_resumed_session_without_a_lease_is_renewed_as_soon_as_a_request_can_support_its_grant) {
+  lease one;
+  one.reattached({.timeout = timeout}, at(0ms));
+  one.disconnected();
+  one.request_acked(at(1ms), at(2ms));
+  heartbeat_schedule schedule;
+  schedule.answered(at(900ms), false);
+  EXPECT_EQ(schedule.next_due(at(900ms), true, one, {.has_grants = true, .renew_before = margin}), at(2ms + spacing));
+}
+
 }  // namespace
 }  // namespace zkr::detail

@@ -183,6 +183,28 @@ TEST_F(reservation, is_found_by_a_retry_that_waits_far_behind_it) {
   EXPECT_THAT(znodes(), SizeIs(4));
 }
 
+TEST_F(reservation, polls_only_behind_another_call_and_less_often_in_a_long_queue) {
+  const auto listings_in_ten_seconds = [this](const user& one) {
+    one.seen->requests.clear();
+    world.run_for(10s);
+    return std::ranges::count(one.seen->requests, "list");
+  };
+  other.queue_up();
+  std::stop_source stop;
+  owner.start_reserving("run", never, {.stop = stop.get_token()});
+  EXPECT_EQ(listings_in_ten_seconds(owner), 0);
+  user retry(world);
+  retry.start_reserving("run", never);
+  EXPECT_EQ(listings_in_ten_seconds(retry), 20);
+  user crowd(world);
+  while (znodes().size() < 50) crowd.queue_up();
+  world.run_for(2s);
+  EXPECT_EQ(listings_in_ten_seconds(retry), 10);
+  stop.request_stop();
+  world.run_for(2s);
+  EXPECT_EQ(listings_in_ten_seconds(retry), 0);
+}
+
 TEST_F(reservation, leaves_nothing_if_its_wait_ends) {
   other.queue_up();
   const auto ended = owner.reserve("run", never, {.timeout = 1s});

@@ -2,6 +2,7 @@
 """Tests that cp, mv, mirror, export and import lose nothing. Usage: transfer_test.py ZKR"""
 
 import contextlib
+import itertools
 import json
 import os
 import re
@@ -627,6 +628,27 @@ class live_applications(transfer_test):
         self.assertEqual(self.succeeds("config", "get", "/plain/store", "key"), "1")
         self.succeeds("rm", "-r", piece, "/app/store")
         self.assertFalse(self.here.exists("/app/store"))
+
+    def test_a_store_stays_readable_wherever_the_source_publishes_during_its_restore(self):
+        def publish():
+            self.succeeds("config", "set", source, "key=newest", "--history", "1")
+
+        for words in ("cp", "--replace"), ("mirror",):
+            kept = 0
+            for skip in range(40):
+                source, store = f"/source-{words[0]}{skip}", f"/{words[0]}{skip}"
+                self.succeeds("config", "set", source, "key=new")
+                self.succeeds("config", "set", store, "key=old")
+                requests = itertools.count()
+                other = single_turn(publish, lambda frame: next(requests) == skip)
+                status, said = self.interrupted(None, *words, source, store, other=other)
+                value = self.succeeds("config", "get", store, "key")
+                self.assertIn(value, ("new", "newest") if status == 0 else ("old", "new", "newest"), said)
+                kept += "keeps its configuration" in said
+                if other.action is not None:
+                    break
+            self.assertIsNotNone(other.action)
+            self.assertGreater(kept, 0)
 
     def test_a_store_stays_readable_wherever_its_restore_is_killed(self):
         self.succeeds("config", "set", "/new", "key=new")

@@ -16,6 +16,7 @@
 #include "client/core/access.hpp"
 #include "client/null_data.hpp"
 #include "kit/acl_inheritance.hpp"
+#include "recipes/config_store/config_index.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/tree.hpp"
 
@@ -256,7 +257,7 @@ importer::plan_text importer::plan() const {
 
 // ---- writing --------------------------------------------------------------------------------------------------------
 
-result<void> importer::write() {
+result<void> importer::write(further_passes later) {
   if (recreated_) recreate_leaves(*recreated_);
   signal_source signals(activity::changing);
   std::vector<std::size_t> wanted;
@@ -269,7 +270,7 @@ result<void> importer::write() {
     if (signals.read()) window_.fail(error(errc::cancelled, verb_, {}, "interrupted by a signal"));
     if (window_.ok()) write_entry(i);
   }
-  if (window_.finish()) replace_indexes();
+  if (window_.finish()) replace_indexes(later);
   if (window_.finish() && carries_counters_) {
     if (auto raised = raise_counters(with_, counter_goals(), shown_); !raised) window_.fail(std::move(raised).error());
   }
@@ -363,8 +364,27 @@ void importer::replace(std::size_t which, exported_node node) {
   }
 }
 
-void importer::replace_indexes() {
+result<void> importer::check_pieces_arrived(const exported_node& index) {
+  const auto parsed = recipes::parse_index(index.data.value_or(""));
+  if (!parsed) return {};
+  for (const auto& piece : recipes::part_paths(index.path, parsed->entries.front())) {
+    if (const auto listed = from_.find(piece); listed && states_[*listed] != state::unknown) continue;
+    const auto found = with_.exists(piece);
+    if (code_of(found) == errc::no_node) {
+      return error(errc::invalid_state, verb_, index.path,
+                   "the source's store has changed during the copy or is damaged, so the target's store keeps its "
+                   "configuration");
+    }
+    if (!found) return found.error();
+  }
+  return {};
+}
+
+void importer::replace_indexes(further_passes later) {
   for (auto& [which, node] : std::exchange(new_indexes_, {})) {
+    // Further passes bring the missing pieces. A mirror that insisted on them might never catch up with a busy publisher.
+    if (auto whole = later == further_passes::follow ? result<void>() : check_pieces_arrived(node); !whole)
+      return window_.fail(std::move(whole).error());
     if (window_.admit()) replace(which, std::move(node));
   }
 }

@@ -20,6 +20,9 @@
 
 namespace zkr::cli {
 
+/// Whether the changes that the source gets during a copy will be copied afterwards.
+enum class further_passes { none, follow };
+
 /// What happens to target znodes that already exist.
 enum class existing_nodes { refused, kept, replaced };
 
@@ -72,7 +75,7 @@ class importer {
   [[nodiscard]] std::vector<counter_goal> counter_goals() const;
   void skip_counters() noexcept { carries_counters_ = false; }
   /// Writes the znodes, raises their counters and applies the deferred ACLs. It stops at the first failure.
-  result<void> write();
+  result<void> write(further_passes later = further_passes::none);
   /// After `write`, returns a warning if the server may delete a znode that was overwritten, and otherwise "".
   [[nodiscard]] std::string type_warning() const;
 
@@ -112,7 +115,8 @@ class importer {
   void write_entry(std::size_t which);
   void create(std::size_t which, exported_node node);
   void replace(std::size_t which, exported_node node);
-  void replace_indexes();
+  [[nodiscard]] result<void> check_pieces_arrived(const exported_node& index);
+  void replace_indexes(further_passes later);
   void keep(std::size_t which);
   void apply_deferred_acls();
   [[nodiscard]] bool may_reveal_login() const;

@@ -39,7 +39,7 @@ int mirror_once(const tree_end& from, tree_end& to, const mirror_request& asked)
     shown.end();
     return print_raw(pass.lines() + pass.intention() + "\n");
   }
-  done = pass.write();
+  done = pass.write(further_passes::none);
   shown.end();
   if (done) pass.warn_about_target();
   if (done) done = pass.check_source();
@@ -250,7 +250,7 @@ result<std::string> follower::catch_up() {
   if (done && is_first_) done = pass.check();  // Later passes carry the counters over at any cost.
   std::string lines = done ? pass.lines() : "";
   if (!lines.empty()) is_behind_ = true;
-  if (done) done = pass.write();
+  if (done) done = pass.write(further_passes::follow);
   shown_.end();
   to_go_on_ = pass.to_go_on();
   needs_comparison_ = !done;

@@ -108,9 +108,9 @@ result<void> mirror_pass::raise_parent_counters() {
   return raise_counters(to_.session, std::move(goals), shown_);
 }
 
-result<void> mirror_pass::write() {
+result<void> mirror_pass::write(further_passes later) {
   has_written_ = true;
-  if (auto written = work_->write(); !written) return written;
+  if (auto written = work_->write(later); !written) return written;
   if (auto raised = raise_parent_counters(); !raised) return raised;
   if (auto remains = tree_->check_top_remains("mirror"); !remains) return remains;
   shown_.begin("removed", surplus_.size());

@@ -34,7 +34,7 @@ class mirror_pass {
   [[nodiscard]] std::string lines() const;
   /// "would create 1 nodes, set 2, remove 3"
   [[nodiscard]] std::string intention() const;
-  result<void> write();
+  result<void> write(further_passes later);
   void warn_about_target() const { warn_about_types(*work_); }
   /// After `compare` and `write`; see `check_copied_source`.
   result<void> check_source();

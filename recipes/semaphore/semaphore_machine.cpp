@@ -155,7 +155,7 @@ void semaphore_machine::watch_leases() {
 
 /// The permits are ours where the last of our leases is among the first lowest_limit(). @return false where it has gone on.
 bool semaphore_machine::has_to_wait(settled<child_list> children) {
-  const auto place = children ? place_among(*children) : std::nullopt;
+  const auto place = children ? place_among(*children) : 0;
   const auto unnumbered = std::find_if(leases_.begin(), leases_.end(), [](const auto& one) {
     return !parse_sequence(node_name(one.first), lease_marker);
   });
@@ -164,9 +164,9 @@ bool semaphore_machine::has_to_wait(settled<child_list> children) {
   } else if (unnumbered != leases_.end()) {
     leave_with(error(errc::data_inconsistency, recipe_name, unnumbered->first,
                      "the server did not give the znode a sequence number"));
-  } else if (!place) {
+  } else if (place == 0) {
     on_turn();
-  } else if (const auto limit = lowest_limit(*children); *place <= limit && leaves_room_for_overtaken(*children)) {
+  } else if (const auto limit = lowest_limit(*children); place <= limit && leaves_room_for_overtaken(*children)) {
     const auto& [last, czxid] = *std::max_element(leases_.begin(), leases_.end(),
                                                   [](const auto& a, const auto& b) { return a.second < b.second; });
     ask_for_grant({last, czxid, last, any_version});
@@ -174,7 +174,7 @@ bool semaphore_machine::has_to_wait(settled<child_list> children) {
   } else if (settings().patience == queue_patience::once) {
     // A contender that we have overtaken may be a try-lock too, whose leases are about to go.
     const auto sequence = parse_sequence(node_name(leases_.begin()->first), lease_marker).value_or(0);
-    const auto blockers = static_cast<std::size_t>(std::max(*place - limit, 1));
+    const auto blockers = static_cast<std::size_t>(std::max(place - limit, 1));
     const bool lists_again = has_overtaken_ && lease_tries_.allows_another(blockers, sequence);
     lists_again ? list_leases() : decline();
   } else {
@@ -183,14 +183,14 @@ bool semaphore_machine::has_to_wait(settled<child_list> children) {
   return false;
 }
 
-/// Of the last of our leases, from 1; unset where one of them is missing.
-std::optional<std::int32_t> semaphore_machine::place_among(const child_list& children) {
+/// Returns the position of our last lease, counted from 1, or 0 if one of our leases is missing.
+std::int32_t semaphore_machine::place_among(const child_list& children) {
   auto all = sort_contenders(children.names, {std::string(lease_marker)});
   auto before_or_ours = static_cast<std::int32_t>(all.unknown.size());  // whoever made them may count them too
   constexpr auto meaning = "the znode's name is not that of a lease; the znode uses up one permit and is not deleted";
   for (auto& one : no_leases_.news(std::move(all.unknown), recipe_name, directory_, meaning)) report(std::move(one));
 
-  std::optional<std::int32_t> place;
+  std::int32_t place = 0;
   std::size_t found = 0;
   for (const auto& one : all.ordered) {
     auto path = join_path(directory_, one.name);

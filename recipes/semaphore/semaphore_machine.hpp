@@ -47,7 +47,7 @@ class semaphore_machine final : public queue_machine {
   void list_leases();
   void watch_leases();
   [[nodiscard]] bool has_to_wait(settled<child_list> children);
-  [[nodiscard]] std::optional<std::int32_t> place_among(const child_list& children);
+  [[nodiscard]] std::int32_t place_among(const child_list& children);
   [[nodiscard]] std::int32_t lowest_limit(const child_list& children);
   [[nodiscard]] std::int32_t newest_sequence() const;
   [[nodiscard]] bool leaves_room_for_overtaken(const child_list& children) const;

@@ -8,7 +8,7 @@ import time
 import unittest
 
 from durable import connection
-from node_requests import create, multi, overwrite
+from node_requests import create, delete_unasked, multi, overwrite
 from prometheus_tools import ROOT, RULES, program, samples
 from tool import FACTOR, TOOL, signal, tool_test, wait_until
 
@@ -234,7 +234,7 @@ class verdicts(fleet_test):
         self.succeeds("config", "set", "/c", "a=2")
         self.assertEqual(self.recipes()["/c"]["findings"], [])
         (piece,) = (one for one in set(self.succeeds("ls", "/c").split()) - first if one.startswith("data-"))
-        self.succeeds("rm", "-r", f"/c/{piece}")
+        delete_unasked(self.servers, f"/c/{piece}")
         self.assertEqual(self.recipes()["/c"]["findings"], ["config_damaged"])
         self.assert_doctor_agrees("/c")
 

@@ -281,6 +281,7 @@ zkr_add_test(
   recipes_bundled_server
   broker_registry/second_call_test.cpp
   common/cut_off_test.cpp
+  common/go_on_test.cpp
   common/lost_replies_test.cpp
   common/places_test.cpp
   common/run_loops_test.cpp

@@ -128,6 +128,7 @@ PUBLIC_HEADERS = {
     "observer.hpp": "client",
     "operations.hpp": "client",
     "runtime.hpp": "client",
+    "service.hpp": "client",
     "session.hpp": "client",
     "session_ticket.hpp": "client",
     "stderr_observer.hpp": "client",
@@ -136,6 +137,7 @@ PUBLIC_HEADERS = {
     "transaction.hpp": "client",
     "tree.hpp": "client",
     "turn.hpp": "client",
+    "wakeup.hpp": "client",
     "watchdog.hpp": "client",
     "watch_stream.hpp": "client",
     # Its form of the elections needs what they give.

@@ -1,0 +1,54 @@
+// service_program CASE: calls run_service without a server, for service_test.py.
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <future>
+#include <iostream>
+#include <stdexcept>
+#include <string>
+
+#include "zkrecipes/service.hpp"
+
+namespace {
+
+void await_line() {
+  std::string line;
+  std::getline(std::cin, line);
+}
+
+zkr::result<void> serve(const std::string& what, const std::stop_token& stop) {
+  if (what == "succeeds") return {};
+  if (what == "cancelled") return zkr::error(zkr::errc::cancelled, "run");
+  if (what == "throws") throw std::runtime_error("the disk is full");
+  if (what == "nests") _exit(10 + zkr::run_service([](const std::stop_token&) { return zkr::result<void>(); }));
+  if (what == "forks") {
+    const pid_t child = fork();
+    while (child == 0) pause();
+    kill(child, SIGTERM);
+    int status = 0;
+    waitpid(child, &status, 0);
+    if (!WIFSIGNALED(status) || stop.stop_requested())
+      throw std::runtime_error("the signal has not ended the child alone");
+    return {};
+  }
+  std::promise<void> stopped;
+  const std::stop_callback on_stop(stop, [&] { stopped.set_value(); });
+  std::cout << "ready" << std::endl;
+  stopped.get_future().wait();
+  if (what == "hangs") await_line();
+  const zkr::result<void> end = zkr::error(what == "fails" ? zkr::errc::io_error : zkr::errc::cancelled, "run");
+  if (what == "throws_cancelled") end.value();
+  return end;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  const std::string what = argc == 2 ? argv[1] : "";
+  const int status = zkr::run_service([&](const std::stop_token& stop) { return serve(what, stop); });
+  std::cout << "returned" << std::endl;
+  if (what == "copy") (void)std::raise(SIGTERM);
+  await_line();
+  return status;
+}

@@ -67,7 +67,8 @@ member_hub::member_hub(operations client, partition_group_options options, parti
 
 // ---- joining and leaving --------------------------------------------------------------------------------------------
 
-void member_hub::join(handler<void> done, call_options wait) {
+void member_hub::join(handler<void> done, call_options wait, bool outlasts_session) {
+  outlasts_session_ = outlasts_session;
   if (!wait.timeout) wait.timeout = default_timeout + options_.id_wait;
   auto answered = [weak = weak_from_this(), done = std::move(done)](result<void> how) mutable {
     if (const auto self = weak.lock(); self && !how) {
@@ -80,6 +81,10 @@ void member_hub::join(handler<void> done, call_options wait) {
     joining_ = std::move(answer);
     is_open_to_members(zkr::detail::acl_or_default(client_, options_.acl)) ? start(false) : look_at_acls(wait);
   });
+}
+
+duration member_hub::further_id_wait() const {
+  return outlasts_session_ ? client_.session().timeout * 4 / 3 : duration::zero();
 }
 
 void member_hub::look_at_acls(const call_options& wait) {

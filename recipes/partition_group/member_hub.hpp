@@ -22,7 +22,8 @@ class member_hub final : public driver::listener,
   /// The callbacks run for as long as the result exists.
   [[nodiscard]] subscription callbacks() const { return gate_.handle(); }
   // These handlers run on the client's inner strand, or inside the call.
-  void join(handler<void> done, call_options wait);
+  /// With `outlasts_session`, the member also waits for the session of another member with its ID to expire.
+  void join(handler<void> done, call_options wait, bool outlasts_session);
   void leave(leave_request how, handler<void> done);
   /// Calls `done` when the member has left, for whatever reason. Call the function at most once.
   void await_end(handler<void> done);
@@ -39,6 +40,7 @@ class member_hub final : public driver::listener,
   void on_finish() override;
 
   void on_joined() override;
+  [[nodiscard]] duration further_id_wait() const override;
   void on_withdrawing() override;
   void on_plan(const member_plan& plan) override;
   void on_claimed(std::vector<std::shared_ptr<claim>> claims, std::int64_t session, std::string guard) override;
@@ -63,6 +65,7 @@ class member_hub final : public driver::listener,
 
   // Used on the client's inner strand:
   handler<void> joining_;
+  bool outlasts_session_ = false;
   result<void> verdict_;
   std::set<int> standby_;
 

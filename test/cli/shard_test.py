@@ -111,6 +111,31 @@ class shard(tool_test):
         self.assertIn("keeps its previous checkpoint: its command got SIGSEGV", tool.err())
         self.assertEqual(self.succeeds("ls", "/g/checkpoints"), "")
 
+    def test_a_renamed_checkpoint_is_stored_while_the_command_runs_but_not_one_that_is_written_in_place(self):
+        steps = """F=$ZKR_CHECKPOINT_FILE; printf 4711 >$F.new; mv $F.new $F
+                   until [ -e "$DIR/go" ]; do sleep 0.05; done
+                   if [ $ZKR_PARTITION = 0 ]; then rm $F; printf 48 >$F; touch "$DIR/half"
+                   else until [ -e "$DIR/half" ]; do sleep 0.05; done; printf 4812 >$F.new; mv $F.new $F; fi; """ + WAITS
+        tool = self.member("a", "--checkpoint-every", "50ms", setup="", rest=steps)
+
+        def stored():
+            return [self.zkr("get", f"/g/checkpoints/{number}").stdout for number in (0, 1)]
+
+        wait_until(lambda: stored() == [b"4711", b"4711"], "the first checkpoints")
+        (self.folder / "go").touch()
+        wait_until(lambda: stored()[1] == b"4812", "the second checkpoint")
+        os.kill(next(run.pid for run in self.runs(2) if run.partition == 0), signal.SIGKILL)
+        tool.wait()
+        self.assertEqual(stored(), [b"4711", b"4812"])
+        self.assertIn("partition 0 keeps its previous checkpoint", tool.err())
+
+    def test_a_command_can_return_to_the_checkpoint_that_it_started_with(self):
+        steps = 'F=$ZKR_CHECKPOINT_FILE; printf 1 >$F.new; mv $F.new $F; until [ -e "$DIR/go" ]; do sleep 0.05; done; : >$F'
+        tool = self.member("a", "--checkpoint-every", "50ms", count=1, setup="", rest=steps)
+        wait_until(lambda: self.zkr("get", "/g/checkpoints/0").stdout == b"1", "the checkpoint")
+        (self.folder / "go").touch()
+        self.assertEqual((tool.wait(), self.succeeds("get", "/g/checkpoints/0")), (0, ""))
+
     def test_a_stopped_planner_is_named_as_the_cause_of_a_slow_exit(self):
         planner = self.member("a")
         self.runs(2)

@@ -4,9 +4,11 @@
 #include <fmt/format.h>
 #include <signal.h>
 #include <sys/file.h>
+#include <sys/inotify.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <array>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -25,6 +27,27 @@ constexpr std::pair<int, const char*> abrupt_ends[] = {{SIGKILL, "SIGKILL"}, {SI
 
 error directory_error(const std::string& directory) {
   return error(errc::io_error, "create a directory for checkpoints", directory, std::strerror(errno));
+}
+
+struct checkpoint_content {
+  std::string data;
+  std::string problem = {};  ///< Why the file is no checkpoint.
+};
+
+checkpoint_content read_checkpoint(const std::string& path) {
+  // O_NONBLOCK: the command may have put anything there.
+  const detail::descriptor file(::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+  std::string data(partition_limits::checkpoint_bytes + 1, '\0');
+  const auto size = file.get() < 0 ? -1 : ::read(file.get(), data.data(), data.size());
+  if (size < 0) return {{}, fmt::format("cannot read ZKR_CHECKPOINT_FILE: {}", std::strerror(errno))};
+  data.resize(static_cast<std::size_t>(size));
+  if (data.size() <= partition_limits::checkpoint_bytes) return {std::move(data)};
+  return {{}, fmt::format("ZKR_CHECKPOINT_FILE is larger than {} bytes", partition_limits::checkpoint_bytes)};
+}
+
+checkpoint_files::fate drop_checkpoint(const partition& owned, std::string_view why) {
+  print_message("warning: partition {} keeps its previous checkpoint: {}", owned.number(), why);
+  return checkpoint_files::fate::dropped;
 }
 
 }  // namespace
@@ -46,8 +69,16 @@ result<void> checkpoint_files::maintain() {
     errno = EEXIST;  // another user may have taken the name
     if (found.st_uid != ::geteuid()) return directory_error(directory_);
     ::flock(opened.get(), LOCK_SH | LOCK_NB);  // systemd-tmpfiles skips a locked directory
+    if (store_within_) {
+      inotify_ = detail::descriptor(::inotify_init1(IN_NONBLOCK | IN_CLOEXEC));
+      constexpr auto changes = IN_MOVED_TO | IN_MOVED_FROM | IN_MODIFY | IN_DELETE;
+      if (!inotify_ || ::inotify_add_watch(inotify_.get(), directory_.c_str(), changes) < 0) {
+        return error(errc::io_error, "watch the checkpoint files with inotify", directory_, std::strerror(errno));
+      }
+    }
     lock_ = std::move(opened);
   }
+  read_renames();
   if (boot_clock::now() < next_touch_) return {};
   next_touch_ = boot_clock::now() + std::chrono::minutes(1);  // other cleaners go by the age of a file
   ::futimens(lock_.get(), nullptr);
@@ -55,6 +86,21 @@ result<void> checkpoint_files::maintain() {
     ::utimensat(AT_FDCWD, file->path().c_str(), nullptr, AT_SYMLINK_NOFOLLOW);
   }
   return {};
+}
+
+void checkpoint_files::read_renames() {
+  alignas(inotify_event) std::array<char, 4096> events{};
+  for (ssize_t size = 0; inotify_ && (size = ::read(inotify_.get(), events.data(), events.size())) > 0;) {
+    for (const char* next = events.data(); next < events.data() + size;) {
+      inotify_event event{};
+      std::memcpy(&event, next, sizeof event);
+      const auto path = directory_ + '/' + (event.len != 0 ? next + sizeof event : "");
+      next += sizeof event + event.len;
+      if ((event.mask & IN_Q_OVERFLOW) != 0) renamed_.clear();  // a write in place may be among the lost events
+      renamed_.erase(path);
+      if ((event.mask & IN_MOVED_TO) != 0) renamed_.insert(path);
+    }
+  }
 }
 
 void checkpoint_files::remove() const {
@@ -76,29 +122,32 @@ result<std::string> checkpoint_files::write(const partition& owned) {
   return error(errc::io_error, "write the checkpoint file", path, std::strerror(errno));
 }
 
-checkpoint_files::fate checkpoint_files::collect(partition& owned, int status) const {
+void checkpoint_files::store_if_renamed(partition& owned) {
+  if (renamed_.empty()) return;
   const auto path = path_of(owned);
-  // O_NONBLOCK: the command may have put anything there.
-  const detail::descriptor file(::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
-  std::string data(partition_limits::checkpoint_bytes + 1, '\0');
-  const auto size = file.get() < 0 ? -1 : ::read(file.get(), data.data(), data.size());
-  const int problem = errno;
-  ::unlink(path.c_str());
-  const auto warn = [&owned](std::string_view why) {
-    print_message("warning: partition {} keeps its previous checkpoint: {}", owned.number(), why);
-    return fate::dropped;
-  };
-  if (size < 0) return warn(fmt::format("cannot read ZKR_CHECKPOINT_FILE: {}", std::strerror(problem)));
-  data.resize(static_cast<std::size_t>(size));
-  if (data.size() > partition_limits::checkpoint_bytes) {
-    return warn(fmt::format("ZKR_CHECKPOINT_FILE is larger than {} bytes", partition_limits::checkpoint_bytes));
+  if (renamed_.erase(path) == 0) return;
+  const auto [data, problem] = read_checkpoint(path);
+  if (!problem.empty()) {
+    (void)drop_checkpoint(owned, problem);
+  } else if (owned.set_checkpoint(data, store_within_.value_or(duration::zero()))) {
+    stored_[path] = data;
   }
-  if (data == owned.checkpoint()) return fate::unchanged;
+}
+
+checkpoint_files::fate checkpoint_files::collect(partition& owned, int status) {
+  read_renames();
+  store_if_renamed(owned);
+  const auto path = path_of(owned);
+  const auto stored = stored_.extract(path);
+  auto [data, problem] = read_checkpoint(path);
+  ::unlink(path.c_str());
+  if (!problem.empty()) return drop_checkpoint(owned, problem);
+  if (data == (stored ? stored.mapped() : owned.checkpoint())) return stored ? fate::sent : fate::unchanged;
   for (const auto& [signal, name] : abrupt_ends) {
     if (status != 128 + signal) continue;
-    return warn(fmt::format("its command got {}, so ZKR_CHECKPOINT_FILE may be incomplete", name));
+    return drop_checkpoint(owned, fmt::format("its command got {}, so ZKR_CHECKPOINT_FILE may be incomplete", name));
   }
-  return owned.set_checkpoint(std::move(data)) ? fate::sent : warn("the partition was lost");
+  return owned.set_checkpoint(std::move(data)) ? fate::sent : drop_checkpoint(owned, "the partition was lost");
 }
 
 }  // namespace zkr::cli

@@ -1,5 +1,8 @@
 #pragma once
 
+#include <map>
+#include <optional>
+#include <set>
 #include <string>
 
 #include "core/descriptor.hpp"
@@ -13,6 +16,9 @@ class checkpoint_files {
   /// What collect() has done with a file.
   enum class fate { unchanged, sent, dropped };
 
+  /// With `store_within`, store_if_renamed() stores checkpoints.
+  explicit checkpoint_files(std::optional<duration> store_within) : store_within_(store_within) {}
+
   /// Creates the directory. @par Errors  io_error.
   [[nodiscard]] result<void> create();
   /// Defends the files against cleaners of the temporary directory, and recreates the directory if one has removed it.
@@ -22,16 +28,24 @@ class checkpoint_files {
 
   /// Writes the partition's checkpoint into its file, and returns the file's path. @par Errors  io_error.
   [[nodiscard]] result<std::string> write(const partition& owned);
+  /// Stores the file of a running command if maintain() has seen a rename replace it. A file that the command writes in place
+  /// may be incomplete.
+  void store_if_renamed(partition& owned);
   /// Deletes the file of a command that has exited with `status`, and makes its content the partition's checkpoint. It
   /// prints a warning if it drops the content.
-  [[nodiscard]] fate collect(partition& owned, int status) const;
+  [[nodiscard]] fate collect(partition& owned, int status);
 
  private:
   [[nodiscard]] std::string path_of(const partition& owned) const;
+  void read_renames();
 
+  const std::optional<duration> store_within_;
   std::string directory_;
   detail::descriptor lock_;
   time_point next_touch_{};
+  detail::descriptor inotify_;
+  std::set<std::string> renamed_;              ///< The paths whose last change was a rename.
+  std::map<std::string, std::string> stored_;  ///< What store_if_renamed() has last stored, by path.
 };
 
 }  // namespace zkr::cli

@@ -18,7 +18,9 @@ descendants before it releases the partition, and before its lease runs out.
 COMMAND's environment contains ZKR_PARTITION, ZKR_FENCING_TOKEN, ZKR_PATH, ZKR_ID and
 ZKR_CHECKPOINT_FILE. That file contains the partition's checkpoint. COMMAND may replace it with up
 to 4096 bytes. zkr stores them after COMMAND has exited, and the next owner receives them.
-If COMMAND crashes or gets SIGKILL, the partition keeps its previous checkpoint.
+If COMMAND crashes or gets SIGKILL, the partition keeps its previous checkpoint. With
+--checkpoint-every, zkr also stores the file while COMMAND runs, if a rename has replaced it. COMMAND
+must then make its work durable before each rename.
 
 When a partition moves, its command gets SIGTERM, and SIGKILL after --drain-timeout. On SIGTERM or
 SIGINT, zkr hands all its partitions over in this way, and exits with status 0. The status is 1 if
@@ -31,7 +33,7 @@ while this host has a fault, such as a closed standard output. If the group is d
 exist again one session timeout later, zkr exits with status 1. `zkr partitions PATH` shows the owners.
 
 Examples:
-  zkr shard /app/crawlers --count 16 --restart -- sh -c 'exec crawl --shard "$ZKR_PARTITION"'
+  zkr shard /app/crawlers --count 16 --restart --checkpoint-every 5s -- crawl
   zkr shard /app/indexers --count 64 --id "$HOSTNAME" --weight 2 --restart-grace 1m -- indexer)";
 
 /// Returns nullptr if the options fit together.
@@ -42,6 +44,7 @@ const char* find_shard_usage_error(const shard_settings& given) {
     return "--restart-grace and --crash-grace need --id, because the default ID changes with each start";
   if (std::max(given.restart_grace.value_or(duration::zero()), given.group.crash_grace) > partition_limits::grace)
     return "--restart-grace and --crash-grace must be at most 24h";
+  if (given.checkpoint_every > std::chrono::hours(24)) return "--checkpoint-every must be at most 24h";
   return nullptr;
 }
 
@@ -52,6 +55,9 @@ void add_shard_times(CLI::App& command, shard_settings& given) {
                "After SIGTERM or SIGINT, keep the partitions reserved for this ID for this long");
   add_duration(command, "--crash-grace", &given.group.crash_grace,
                "After a crash, keep the partitions reserved for this ID for this long (default: 0s)", zero::allowed);
+  add_duration(command, "--checkpoint-every", &given.checkpoint_every,
+               "Store a checkpoint at most this long after COMMAND has renamed a file onto\nZKR_CHECKPOINT_FILE "
+               "(default: only after COMMAND has exited)");
   add_duration(command, "--id-wait", &given.group.id_wait,
                "Time to wait for an earlier process with the same ID to disappear (default: 2s)", zero::allowed);
   add_duration(

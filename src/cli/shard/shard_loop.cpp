@@ -47,7 +47,8 @@ class shard_loop final : public command_loop {
                                   .forwards_stop = false,
                                   .awaited = "a partition of " + printable(settings.group.path)}),
         settings_(settings),
-        factory_(factory) {}
+        factory_(factory),
+        files_(settings.checkpoint_every) {}
 
  private:
   int start_processes() override {
@@ -156,6 +157,7 @@ class shard_loop final : public command_loop {
   /// @return true if the job is over, and its partition is being released.
   bool advance(partition_job& job) {
     if (job.command != nullptr && job.command->running()) {
+      files_.store_if_renamed(job.owned);
       if (leaving_ && !is_member_) job.command->terminate(settings_.group.drain_timeout);
       return false;
     }

@@ -16,6 +16,7 @@ struct shard_settings {
   partition_group_options group;
   std::optional<duration> restart_grace;  ///< If it is set, a signal leaves the partitions reserved for this long.
   std::optional<duration> warn_before;
+  std::optional<duration> checkpoint_every;
   bool restart = false;  ///< Whether to rerun a command that has exited by itself.
   std::vector<std::string> command;
 };

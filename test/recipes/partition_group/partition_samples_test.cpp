@@ -39,9 +39,9 @@ TEST_F(partition_samples, member) {
   zkr::partition_group group(client, {.path = "/app/orders", .id = "worker-1", .initial_count = 4});
   const auto work = [&](zkr::partition& owned) {
     std::string position = owned.checkpoint();  // where the previous owner stopped
-    while (owned.held() && !owned.at_risk().stop_requested()) {
+    while (owned.go_on()) {
       position = process_batch(owned.number(), position, owned.fencing_token());
-      (void)owned.set_checkpoint(position);  // is stored when the partition is released
+      (void)owned.set_checkpoint(position, 5s);  // the batch must be durable by now
     }
     return zkr::work_outcome::stopped;
   };

@@ -506,6 +506,64 @@ TEST_F(partitions, whose_last_checkpoint_is_forbidden_make_the_drain_fail) {
   EXPECT_FALSE(world.find("/g/members/b0").has_value());
 }
 
+TEST_F(partitions, store_their_durable_checkpoints_in_time_and_in_one_transaction) {
+  auto& one = add();
+  for (auto& [number, owned] : one.owned) {
+    for (const char* position : {"1", "2"}) EXPECT_TRUE(owned.set_checkpoint(position, 5s));
+    world.run_for(100ms);
+  }
+  EXPECT_TRUE(one.owned[0].set_checkpoint("not flushed yet"));
+  world.run_for(3s);
+  EXPECT_FALSE(world.find("/g/checkpoints/0"));
+  world.run_for(1s);
+  for (const auto& [number, owned] : one.owned) {
+    const auto path = "/g/checkpoints/" + std::to_string(number);
+    EXPECT_EQ(world.find(path).value_or(node()).data, "2");
+    EXPECT_EQ(czxid_of(path), czxid_of("/g/checkpoints/0"));
+  }
+  world.run_for(1min);
+  EXPECT_EQ(world.find("/g/checkpoints/0").value_or(node()).stat.version, 0);
+  one.owned.erase(0);
+  world.run_for(50ms);
+  EXPECT_EQ(world.find("/g/checkpoints/0").value_or(node()).data, "not flushed yet");
+  EXPECT_EQ(code_of(one.owned[1].set_checkpoint("3", -1s)), errc::invalid_argument);
+}
+
+TEST_F(partitions, store_a_durable_checkpoint_by_the_earliest_time_and_never_over_a_later_save) {
+  auto& owned = add().owned[0];
+  const auto stored = [this] { return world.find("/g/checkpoints/0").value_or(node()).data; };
+  EXPECT_TRUE(owned.set_checkpoint("1", 1min));
+  EXPECT_TRUE(owned.set_checkpoint("2", 1s));
+  world.run_for(1100ms);
+  EXPECT_EQ(stored(), "2");
+  EXPECT_TRUE(owned.set_checkpoint("3", 1s));
+  owned.async_save_checkpoint("4", {});
+  world.run_for(2min);
+  EXPECT_EQ(stored(), "4");
+  owned.async_save_checkpoint("5", {});
+  EXPECT_TRUE(owned.set_checkpoint("6", 0s));
+  world.run_for(100ms);
+  EXPECT_EQ(stored(), "6");
+}
+
+TEST_F(partitions, store_durable_checkpoints_in_a_new_session_and_report_only_the_lost_ones) {
+  auto& one = add();
+  one.hangs = true;
+  EXPECT_TRUE(one.owned[0].set_checkpoint("stored", 1s));
+  world.run_for(2s);
+  EXPECT_TRUE(one.owned[1].set_checkpoint("lost", 1min));
+  const auto token = one.owned[0].fencing_token();
+  one.process->cut();
+  world.run_for(10s);
+  one.process->heal();
+  ASSERT_TRUE(world.run_until([&] { return one.owned[0].fencing_token() != token; }));
+  EXPECT_EQ(std::count(seen->problems.begin(), seen->problems.end(), errc::ownership_lost), 1);
+  EXPECT_EQ(one.owned[0].checkpoint(), "stored");
+  EXPECT_TRUE(one.owned[0].set_checkpoint("again", 2min));
+  world.run_for(2min + 1s);
+  EXPECT_EQ(world.find("/g/checkpoints/0").value_or(node()).data, "again");
+}
+
 TEST_F(partitions, are_not_settled_until_the_planner_has_acted_on_a_change) {
   auto& planner = add();
   const auto expect_delay = [&](auto change) {

@@ -24,7 +24,7 @@ def table(pages: Pages) -> str:
         ["replace a leader after `kill -9`", *both("failover", "`kill -9`", MILLISECONDS),
          "[`close_on_crash`](docs/operating/failover.md) is set, and only the process dies. If its whole container dies, the next row applies."],
         ["replace a leader whose host is cut off", *both("failover", "partition, counted from its start", MILLISECONDS),
-         "The session timeout is the default of 20 s."],
+         "The session timeout is 20 s, which is half of the default."],
         ["replace it on a tuned ensemble", rounded(row("host-failure-price", "4 s")["failover"], SECONDS), "",
          "The session timeout is 4 s, which needs [a short tick](docs/operating/fast_failover.md)."],
         ["acquire and release a free lock", *both("distance", "acquire and release, uncontended", MICROSECONDS), network],

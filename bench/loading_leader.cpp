@@ -15,7 +15,7 @@
 int main() try {
   int limit = 0;
   for (std::string hosts, path, tree; std::cin >> hosts >> path >> tree >> limit;) {
-    auto client = zkr::client::connect({.hosts = hosts}).value();
+    auto client = zkr::client::connect({.hosts = hosts, .session_timeout = std::chrono::seconds(20)}).value();
     zkr::leader_election election(client, {.path = path});
     const auto leadership = election.campaign({.timeout = std::chrono::minutes(1)}).value();
     const auto at_risk = leadership.at_risk();

@@ -46,7 +46,7 @@ void add_common_options(CLI::App& app, connection_settings& with) {
       ->envname("ZKR_SERVERS")
       ->type_name("HOSTS");
   add_duration(app, "--session-timeout", &with.session_timeout,
-               "Session timeout to request from the server (default: 20s)");
+               "Session timeout to request from the server (default: 40s)");
   add_duration(app, "--timeout", &with.timeout,
                "Maximum time to wait for a connection and for each response (default: 15s).\n"
                "The default is 2s for the queries of status, check, doctor, top and sessions.\n"

@@ -11,7 +11,7 @@ namespace zkr::companion {
 
 using namespace std::chrono_literals;
 
-bool close_session(const detail::companion_instructions& instructions) {
+bool close_session(const detail::companion_instructions& instructions, duration timeout) {
   auto options = instructions.options;
   options.close_on_crash_delay = {};
   options.resume.emplace(instructions.session_id, instructions.password, options.session_timeout);
@@ -19,7 +19,7 @@ bool close_session(const detail::companion_instructions& instructions) {
   options.on_session_loss = session_loss::stay_closed;
   options.transport = client_transport::native;
   options.runtime = runtime::create();
-  auto deadline = boot_clock::now() + options.session_timeout;
+  auto deadline = boot_clock::now() + std::min(timeout, options.session_timeout);
 
   // The client's own server comes first, because another server may be one that does not respond.
   bool own_server = !instructions.server.empty();

@@ -247,6 +247,14 @@ class companions(application_test):
             os.kill(companion_of(process.pid), number)
         self.assert_closed_after_kill(process)
 
+    def test_does_not_delay_a_service_manager_that_stops_the_service_in_an_outage(self):
+        process = self.holder()
+        companion = companion_of(process.pid)
+        self.server.send(signal.SIGSTOP)
+        os.kill(companion, signal.SIGTERM)
+        self.kill(process)
+        until_exited(companion)
+
     def test_application_survives_its_companion(self):
         process = self.holder()
         companion = companion_of(process.pid)
@@ -419,7 +427,7 @@ class commands(tree_test):
         leader.send(signal.SIGKILL)
         self.succeeds("--timeout", "30s", "elect", "/j/x", "--", "true")
         self.assertGreaterEqual(time.monotonic() - began, 0.3)
-        self.fails(2, "less than the session timeout", "elect", "/j/x", "--close-on-crash-delay", "20s")
+        self.fails(2, "less than the session timeout", "elect", "/j/x", "--close-on-crash-delay", "40s")
 
     def test_works_without_the_companion_but_warns(self):
         run = self.zkr("lock", "/j/x", "--", "true", env={"ZKRECIPES_COMPANION": str(self.folder / "none")})

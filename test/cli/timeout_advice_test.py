@@ -66,7 +66,7 @@ class timeout_advice(operators_test):
     def test_servers_that_do_not_tell_their_timing(self):
         server = self.plays(srvr("leader"))
         assumption = "assumes Apache's sample configuration (tickTime=2000, syncLimit=5)"
-        status, said, _ = self.says("doctor", servers=[server])
+        status, said, _ = self.says("doctor", servers=[f"zk://{server}?session_timeout=20s"])
         [line] = [one for one in said.splitlines() if "ZooKeeper leader" in one]
         self.assertRegex(line, "^warning: .* up to 12 s")
         self.assertIn(assumption, line)
@@ -84,13 +84,18 @@ class timeout_advice(operators_test):
         self.assertEqual(uri_in(advice), f"zk://{server}/my%20app?session_timeout=40s&close_timeout=1s")
         self.assertIn("plus your auth and login_password and login_user", advice)
         self.assertNotIn("hush", advice)
-        self.assertEqual(uri_in(self.says("doctor", servers=[f"{server}/50%"])[1]), f"zk://{server}/50%25?session_timeout=40s")
+        self.assertEqual(uri_in(self.says("--session-timeout", "20s", "doctor", servers=[f"{server}/50%"])[1]), f"zk://{server}/50%25?session_timeout=40s")
 
     def test_the_fastest_failover_names_its_price(self):
         server = self.with_sessions(conf="tickTime=2000\nsyncLimit=5\nmaxSessionTimeout=40000\n")
         said = self.says("doctor", "--failover", servers=[server])[1]
         self.assertNotIn("suitable", said)
         self.assertIn("holders may lose their locks if the ZooKeeper leader stalls; to keep them, they need 38400 ms\n", said)
+
+    def test_a_lower_maximum_is_a_problem_only_for_a_timeout_that_was_chosen(self):
+        server = self.with_sessions(conf="tickTime=1000\nsyncLimit=3\nmaxSessionTimeout=30000\n")
+        self.assertNotIn("instead of the requested", self.says("doctor", servers=[server])[1])
+        self.assertIn("30s instead of the requested 35s", self.says("--session-timeout", "35s", "doctor", servers=[server])[1])
 
     def test_servers_that_do_not_allow_the_timeout(self):
         self.assertIn("and set maxSessionTimeout=39000 in zoo.cfg", self.advice(self.configured(2, 5, 30), 60))

@@ -126,6 +126,46 @@ TEST(async_run, ends_a_term_stop_grace_after_a_stop_or_timeout) {
   }
 }
 
+struct background_errors final : observer {
+  std::string text;
+  void on_background_error(const error& problem) override { text += problem.message(); }
+};
+
+TEST(async_run, reports_an_overrun_of_stop_grace_only_to_a_term_that_has_asked_for_the_warning) {
+  for (const bool asks : {false, true}) {
+    const auto errors = std::make_shared<background_errors>();
+    running at;
+    const auto observed = at.process.connect({.observer = errors}).value();
+    at.run(leader_election(observed, {.path = "/e"}));
+    EXPECT_TRUE(!asks || at.lead.go_on());
+    at.stop.request_stop();
+    at.world.run_for(3900ms);
+    EXPECT_TRUE(at.lead.held());
+    EXPECT_EQ(errors->text, "");
+    at.world.run_for(200ms);
+    EXPECT_FALSE(at.lead.held());
+    EXPECT_EQ(errors->text.find("stop_grace") != std::string::npos, asks) << errors->text;
+    EXPECT_EQ(at.end_term(), errc::cancelled);
+  }
+}
+
+TEST(go_on, does_not_sleep_in_a_simulation_and_turns_false_before_the_lease_ends) {
+  const auto errors = std::make_shared<background_errors>();
+  running at;
+  const auto observed = at.process.connect({.observer = errors}).value();
+  at.run(leader_election(observed, {.path = "/e"}));
+  EXPECT_TRUE(at.lead.go_on(0s));
+  EXPECT_FALSE(at.lead.go_on(1h));
+  EXPECT_NE(errors->text.find("would_deadlock"), std::string::npos);
+  EXPECT_TRUE(at.lead.go_on());
+  at.process.cut();
+  EXPECT_TRUE(at.world.run_until([&] { return !at.lead.go_on(); }));
+  EXPECT_TRUE(at.lead.held());
+  at.process.heal();
+  at.world.run_for(1min);
+  EXPECT_FALSE(at.lead.go_on());
+}
+
 TEST(async_run, leaves_the_term_to_the_application_without_stop_grace) {
   running at;
   at.run(leader_election(at.zk, {.path = "/e", .stop_grace = std::nullopt}));

@@ -6,7 +6,7 @@
 #include "testing/sim_process.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 
-// The rules of docs/design/connecting.md, with the default session timeout of 20 s.
+// The rules of docs/design/connecting.md, with a session timeout of 20 s.
 namespace zkr::testing::connecting {
 namespace {
 
@@ -21,7 +21,7 @@ struct log_text final : observer {
 
 struct holder {
   holder(simulation& world, const std::string& path) : process(static_cast<sim_process&>(world.add_process())) {
-    zk = process.connect({.observer = log}).value();
+    zk = process.connect({.session_timeout = 20s, .observer = log}).value();
     mutex(zk, {.path = path}).async_acquire([this](result<held_lock> got) { lock = std::move(got).value(); });
     EXPECT_TRUE(world.run_until([this] { return lock.held(); }));
     process.host().knows_ensemble = true;

@@ -88,6 +88,36 @@ TEST(sim_stalled_server, is_left_even_if_the_holder_has_just_left_another) {
   }
 }
 
+TEST(sim_stalled_server, is_left_in_time_for_a_read_with_the_default_options) {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    simulation world({.seed = seed, .servers = 3, .tick_time = 2s});
+    auto& process = world.add_process();
+    auto zk = process.connect().value();
+    world.run_for(30s + 1300ms * seed);
+    ASSERT_EQ(zk.session().timeout, 40s);
+    process.cut(process.server().value());
+    std::optional<bool> was_read;
+    zk.async_get("/", [&](const result<node>& found) { was_read = found.has_value(); });
+    EXPECT_TRUE(world.run_until([&] { return was_read.has_value(); }));
+    EXPECT_EQ(was_read, true) << seed;
+  }
+}
+
+TEST(sim_stalled_server, is_not_left_before_a_longer_operation_timeout_requires_it) {
+  for (const auto& [timeout, pause] : {std::pair(15s, 12s), std::pair(60s, 20s)}) {
+    simulation world({.tick_time = 2s});
+    auto zk = world.add_process().connect({.operation_timeout = timeout}).value();
+    world.run_for(1s);
+    world.pause_server(0);
+    std::optional<bool> was_written;
+    zk.async_create("/a", "", {}, [&](const result<created>& made) { was_written = made.has_value(); });
+    world.run_for(pause);
+    world.resume_server(0);
+    world.run_for(1s);
+    EXPECT_EQ(was_written, true);
+  }
+}
+
 TEST(sim_stalled_server, behind_a_single_address_is_left_but_not_stormed) {
   ensemble_world at;
   holder one(at.world, {at.follower()});

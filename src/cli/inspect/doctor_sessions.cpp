@@ -78,7 +78,7 @@ void examine_timeouts(const check_context& context, const std::vector<session_pr
                              "minSessionTimeout below two ticks",
                              format_duration(std::max<duration>(granted, least)))}]
           .push_back(one.server.name);
-    } else if (granted < asked) {
+    } else if (is_unexpected_timeout(granted, asked)) {
       by_advice[{fmt::format("negotiates a session timeout of {} instead of the requested {}", format_duration(granted),
                              format_duration(asked)),
                  fmt::format(

@@ -53,7 +53,7 @@ void lease_premises::probed(duration timeout, const tick_verdict& verdict, time_
   if (verdict.is == tick_verdict::kind::too_short) {
     refusal_ = fmt::format(
         "the session timeout of {} is less than twice the ensemble's tickTime{}, so two processes could hold a lock at "
-        "once; use a session timeout of at least 8 ticks, as the default of 20s usually is",
+        "once; use a session timeout of at least 8 ticks, as the default of 40s usually is",
         format_duration(timeout),
         verdict.tick
             ? " of " + format_duration(*verdict.tick)

@@ -24,7 +24,7 @@ TEST(client_options_uri, names_the_crash_options) {
   EXPECT_TRUE(made->close_on_crash);
   EXPECT_EQ(made->close_on_crash_delay, 2s);
   EXPECT_EQ(made->session_file, "/run/app");
-  EXPECT_TRUE(uri_complaint("zk://h?close_on_crash_delay=20s").starts_with("close_on_crash_delay: must be less"));
+  EXPECT_TRUE(uri_complaint("zk://h?close_on_crash_delay=40s").starts_with("close_on_crash_delay: must be less"));
 
   made->resume.emplace(1, session_ticket::password{}, 20s);
   EXPECT_TRUE(made->validate().error().detail().starts_with("close_on_crash: cannot be combined with resume"));

@@ -31,7 +31,7 @@ foreach(
         leader
         primary
         fenced_writer
-        brokers
+        broker
         cluster
         controller
         login)

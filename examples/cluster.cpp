@@ -2,9 +2,7 @@
 // partitions of a topic, and follow a live configuration. See docs/getting_started/tutorial_cluster.md.
 #include <charconv>
 #include <chrono>
-#include <csignal>
 #include <cstdint>
-#include <ctime>
 #include <iostream>
 #include <map>
 #include <memory>
@@ -16,6 +14,8 @@
 #include <zkrecipes/recipes/config_store.hpp>
 #include <zkrecipes/recipes/partition_group.hpp>
 #include <zkrecipes/recipes/partition_map.hpp>
+#include <zkrecipes/service.hpp>
+#include <zkrecipes/timer.hpp>
 
 using namespace std::chrono_literals;
 
@@ -31,7 +31,6 @@ std::int64_t number_in(std::string_view text, std::int64_t fallback) {
 /// Prints a line at once, because several threads and processes share the terminal.
 void say(const std::string& line) { std::cout << (line + '\n').c_str() << std::flush; }
 
-// sample logs
 /// The partitions that this broker owns. A real broker has a file for each; this one only counts records.
 class logs {
  public:
@@ -48,7 +47,7 @@ class logs {
   void close(int number) {
     const std::scoped_lock lock(mutex_);
     auto& [owned, offset] = logs_.at(number);
-    const bool in_time = owned.set_checkpoint(std::to_string(offset)).has_value();
+    const bool in_time = owned.set_checkpoint(std::to_string(offset), 1s).has_value();
     report(number, in_time ? "stops" : "was lost", offset, owned.fencing_token());
     logs_.erase(number);  // releases the partition, and stores the checkpoint in the same transaction
   }
@@ -56,9 +55,9 @@ class logs {
   void append(std::int64_t records) {
     const std::scoped_lock lock(mutex_);
     for (auto& [number, log] : logs_) {
-      if (!log.owned.held()) continue;
+      if (!log.owned.go_on()) continue;
       log.offset += records;
-      log.owned.async_save_checkpoint(std::to_string(log.offset), {});  // limits the loss in a crash
+      (void)log.owned.set_checkpoint(std::to_string(log.offset), 1s);  // a crash repeats at most a second
     }
   }
 
@@ -77,86 +76,72 @@ class logs {
   std::mutex mutex_;
   std::map<int, open_log> logs_;
 };
-// end
+
+std::int64_t batch_size(const zkr::config_view& settings) {
+  const auto value = settings->content->find("batch");
+  return value == settings->content->end() ? 1 : number_in(value->second, 1);
+}
 
 // sample
-void run_broker(zkr::client& client, std::int32_t id, std::int32_t port, const sigset_t& signals) {
+zkr::result<void> run_broker(zkr::client& client, int id, int port, bool restarts, const std::stop_token& stop) {
   const std::string name = "broker " + std::to_string(id);
   zkr::broker_registry registry(client);
   const zkr::broker_info info{.endpoints = {{.listener = "PLAINTEXT", .host = "127.0.0.1", .port = port}}};
-  const auto registered = registry.register_broker(id, info).value();
+  const auto registered = registry.register_broker(id, info, {.stop = stop}).value();
 
   zkr::config_store settings(client, {.path = "/config/orders"});
-  const auto loaded = settings.start();
+  const auto loaded = settings.start({.stop = stop});
   if (!loaded && loaded.error().code() != zkr::errc::no_node) loaded.value();  // the configuration may come later
+  const zkr::subscription following = settings.observe([&](const zkr::config_view& now) {
+    if (batch_size(now) != 1) say(name + ": batch size " + std::to_string(batch_size(now)));
+  });
 
   const auto owned = std::make_shared<logs>(name);  // shared with the callbacks, which run on another thread
-  zkr::partition_group group(client, {.path = topic,
-                                      .id = std::to_string(id),
-                                      .address = "127.0.0.1:" + std::to_string(port),
-                                      .id_wait = 1s,
-                                      .initial_count = 6});
-  group
-      .join({.on_assigned = [owned](zkr::partition one) { owned->open(std::move(one)); },
-             .on_revoked = [owned](int number) { owned->close(number); }})
-      .value();
+  const std::string address = "127.0.0.1:" + std::to_string(port);
+  zkr::partition_group group(client, {.path = topic, .id = std::to_string(id), .address = address, .initial_count = 6});
+  zkr::partition_handlers handlers{.on_assigned = [owned](zkr::partition one) { owned->open(std::move(one)); },
+                                   .on_revoked = [owned](int number) { owned->close(number); }};
+  group.join(std::move(handlers), {.stop = stop}).value();
   say(name + ": joined");
 
-  int signal = 0;
-  const timespec tick{.tv_sec = 0, .tv_nsec = 200'000'000};
-  for (std::int64_t batch = 1; (signal = sigtimedwait(&signals, nullptr, &tick)) < 0; owned->append(batch)) {
-    const auto now = settings.snapshot();  // reads memory, not the server
-    const auto value = now->content->find("batch");
-    const auto wanted = value == now->content->end() ? 1 : number_in(value->second, batch);
-    if (std::exchange(batch, wanted) != wanted) say(name + ": batch size " + std::to_string(batch));
-  }
+  const zkr::timer timer(client);
+  while (timer.wait_for(200ms, {.stop = stop})) owned->append(batch_size(settings.snapshot()));
 
-  // SIGHUP announces a quick restart, so the partitions wait for this broker. Otherwise the other brokers get them.
+  // For a quick restart, the partitions wait for this broker. Otherwise the other brokers get them.
   const zkr::call_options wait{.timeout = 10s};
-  (signal == SIGHUP ? group.leave_for_restart(30s, wait) : group.drain(wait)).value();
-  say(name + ": left");
+  auto left = restarts ? group.leave_for_restart(30s, wait) : group.drain(wait);
+  if (left) say(name + ": left");
+  return left;
 }
 // end
 
-// sample route
-void run_router(zkr::client& client, int number, const sigset_t& signals) {
+zkr::result<void> run_router(zkr::client& client, int number, const std::stop_token& stop) {
   zkr::partition_observer routes(client, topic);
-  routes.start().value();
+  routes.start({.stop = stop}).value();
   const zkr::subscription watching =
       routes.observe([number, last = std::string()](const zkr::partition_map& map) mutable {
         const zkr::partition_member* owner = map.owner_of(number);
         const std::string now = owner == nullptr ? " has no owner" : " is at " + owner->address;
         if (std::exchange(last, now) != now) say("router: partition " + std::to_string(number) + now);
       });
-  int signal = 0;
-  sigwait(&signals, &signal);
+  return zkr::timer(client).wait_for(std::nullopt, {.stop = stop});
 }
-// end
 
 }  // namespace
 
-int main(int argc, char** argv) try {
-  const bool is_broker = argc == 5 && std::string_view(argv[2]) == "broker";
+int main(int argc, char** argv) {
+  const bool restarts = argc == 6 && std::string_view(argv[5]) == "--restarts";
+  const bool is_broker = (argc == 5 || restarts) && std::string_view(argv[2]) == "broker";
   if (!is_broker && (argc != 4 || std::string_view(argv[2]) != "route")) {
-    std::cerr << "usage: cluster HOST:PORT[,HOST:PORT...] broker ID PORT\n"
+    std::cerr << "usage: cluster HOST:PORT[,HOST:PORT...] broker ID PORT [--restarts]\n"
                  "       cluster HOST:PORT[,HOST:PORT...] route PARTITION\n";
     return 2;
   }
 
-  // Block the signals before any thread starts, so that only the main thread receives them.
-  sigset_t signals;
-  sigemptyset(&signals);
-  for (const int one : {SIGTERM, SIGINT, SIGHUP}) sigaddset(&signals, one);
-  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
-
-  // If a broker crashes, a companion process closes its session, and its partitions move at once.
-  auto client = zkr::client::connect({.hosts = argv[1], .close_on_crash = is_broker}).value();
-  if (is_broker) {
-    run_broker(client, std::stoi(argv[3]), std::stoi(argv[4]), signals);
-  } else {
-    run_router(client, std::stoi(argv[3]), signals);
-  }
-} catch (const std::exception& problem) {
-  std::cerr << problem.what() << '\n';
-  return 1;
+  return zkr::run_service([&](const std::stop_token& stop) {
+    // If a broker crashes, a companion process closes its session, and its partitions move at once.
+    auto client = zkr::client::connect({.hosts = argv[1], .close_on_crash = is_broker}, {.stop = stop}).value();
+    return is_broker ? run_broker(client, std::stoi(argv[3]), std::stoi(argv[4]), restarts, stop)
+                     : run_router(client, std::stoi(argv[3]), stop);
+  });
 }

@@ -21,7 +21,7 @@ asio::awaitable<void> print(zkr::mutex& printer, std::string text) {
   zkr::held_lock lock = (co_await acquire(asio::use_awaitable, {.timeout = 1min})).value();
 
   asio::steady_timer printing(co_await asio::this_coro::executor);
-  for (int page = 1; page <= 2 && lock.held(); ++page) {
+  for (int page = 1; page <= 2 && lock.go_on(); ++page) {
     std::cout << text << ", page " << page << std::endl;
     printing.expires_after(10ms);
     co_await printing.async_wait(asio::use_awaitable);

@@ -11,7 +11,7 @@ int main(int argc, char** argv) try {
     return 2;
   }
 
-  auto client = zkr::client::connect({.hosts = argv[1], .session_timeout = 10s}).value();
+  auto client = zkr::client::connect({.hosts = argv[1]}).value();
   const auto state = client.create("/example-state");
   if (!state && state.error().code() != zkr::errc::node_exists) {
     std::cerr << state.error().message() << '\n';
@@ -23,9 +23,9 @@ int main(int argc, char** argv) try {
   zkr::leadership lead = election.campaign({.timeout = 1min}).value();  // waits until this process is elected
   std::cout << "leading, fencing token " << lead.fencing_token() << '\n';
 
-  // Work in short steps. held() is cheap, and turns false before another process can be elected.
+  // Work in short steps. go_on() is cheap, and turns false before another process can be elected.
   int step = 0;
-  while (lead.held() && !lead.at_risk().stop_requested()) {
+  while (lead.go_on()) {
     if (++step > 3) break;
     // The process may be paused between the check and the write. With only_while(), the server rejects the write if
     // this process is no longer the leader.

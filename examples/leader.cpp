@@ -1,29 +1,27 @@
-// leader HOSTS: waits until this process is the leader, and does three steps of work.
+// leader HOSTS NAME: works whenever this process is the leader, until SIGTERM or SIGINT.
+#include <chrono>
 #include <iostream>
 #include <zkrecipes/recipes/leader_election.hpp>
+#include <zkrecipes/service.hpp>
 
-int main(int argc, char** argv) try {
-  if (argc != 2) {
-    std::cerr << "usage: leader HOST:PORT[,HOST:PORT...]\n";
+using namespace std::chrono_literals;
+
+int main(int argc, char** argv) {
+  if (argc != 3) {
+    std::cerr << "usage: leader HOST:PORT[,HOST:PORT...] NAME\n";
     return 2;
   }
 
   // sample
-  auto client = zkr::client::connect({.hosts = argv[1]}).value();
-  zkr::leader_election election(client, {.path = "/example-service"});
-
-  // Wait until this process is elected. Destroying `lead` resigns.
-  const zkr::leadership lead = election.campaign().value();
-  std::cout << "elected, fencing token " << lead.fencing_token() << '\n';
-
-  // held() turns false before another process can be elected. at_risk() warns earlier.
-  int step = 0;
-  while (lead.held() && !lead.at_risk().stop_requested()) {
-    std::cout << "step " << ++step << '\n';
-    if (step == 3) break;
-  }
+  return zkr::run_service([&](const std::stop_token& stop) {  // SIGTERM fires `stop`
+    auto client = zkr::client::connect({.hosts = argv[1], .close_on_crash = true}, {.stop = stop}).value();
+    zkr::leader_election election(client, {.path = "/example-service", .id = argv[2]});
+    const auto term = [&](zkr::leadership& lead) {
+      do {
+        std::cout << "leading, fencing token " << lead.fencing_token() << std::endl;  // your work
+      } while (lead.go_on(200ms));  // turns false before another process can be elected
+    };
+    return election.run(term, {.stop = stop});
+  });
   // end
-} catch (const std::exception& problem) {
-  std::cerr << problem.what() << '\n';
-  return 1;
 }

@@ -17,8 +17,8 @@ int main(int argc, char** argv) try {
   zkr::held_lock lock = mutex.acquire({.timeout = 1min}).value();  // blocks until the lock is free
   std::cout << "locked, fencing token " << lock.fencing_token() << '\n';
 
-  // Check held() between steps. It only reads a clock, and it turns false before another process can get the lock.
-  for (int step = 1; step <= 3 && lock.held(); ++step) std::cout << "step " << step << '\n';
+  // Check go_on() between steps. It only reads a clock, and it turns false before another process can get the lock.
+  for (int step = 1; step <= 3 && lock.go_on(); ++step) std::cout << "step " << step << '\n';
 } catch (const std::exception& problem) {
   std::cerr << problem.what() << '\n';
   return 1;

@@ -49,7 +49,7 @@ int main(int argc, char** argv) try {
   // sample
   const std::string znode = wait_until_first(client);  // sequential
   const zkr::grant lease = zkr::lease_node(client, znode, {.remove_on_release = true}).value();
-  for (; steps > 0 && lease.held(); --steps) work(lease.fencing_token());
+  for (; steps > 0 && lease.go_on(); --steps) work(lease.fencing_token());
   // end
   std::cout << "stopped" << std::endl;
 } catch (const std::exception& problem) {

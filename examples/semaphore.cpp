@@ -15,7 +15,7 @@ int main(int argc, char** argv) try {
   // sample
   zkr::semaphore licences(client, {.path = "/example-licences", .permits = 2});
   zkr::permit licence = licences.acquire({.timeout = 1min}).value();  // waits until a permit is free
-  for (int step = 1; step <= 3 && licence.held(); ++step) std::cout << "step " << step << '\n';
+  for (int step = 1; step <= 3 && licence.go_on(); ++step) std::cout << "step " << step << '\n';
   // end
 } catch (const std::exception& problem) {
   std::cerr << problem.what() << '\n';

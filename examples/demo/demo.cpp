@@ -6,14 +6,14 @@
 #include <unistd.h>
 
 #include <chrono>
-#include <csignal>
+#include <future>
 #include <iomanip>
 #include <iostream>
 #include <string>
-#include <thread>
 #include <zkrecipes/recipes/claim_election.hpp>
 #include <zkrecipes/recipes/leader_election.hpp>
 #include <zkrecipes/server.hpp>
+#include <zkrecipes/service.hpp>
 
 using namespace std::chrono_literals;
 
@@ -23,30 +23,17 @@ constexpr auto election_path = "/demo/leader";
 constexpr auto tick_time = 200ms;  // Short times keep the demo short. A session timeout should be at least 8 ticks.
 constexpr auto session_timeout = 10 * tick_time;
 
-// Returns a token that SIGTERM or SIGINT stops. Call it before any other thread starts, so that all inherit the mask.
-std::stop_token stop_on_signal() {
-  sigset_t signals;
-  sigemptyset(&signals);
-  sigaddset(&signals, SIGTERM);
-  sigaddset(&signals, SIGINT);
-  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
-  const std::stop_source source;
-  std::thread([signals, source = std::stop_source(source)]() mutable {
-    int received = 0;
-    sigwait(&signals, &received);
-    source.request_stop();
-  }).detach();
-  return source.get_token();
-}
-
-void serve(const std::stop_token& stop) {
+zkr::result<void> serve(const std::stop_token& stop) {
   const auto server = zkr::server::start({.tick_time = tick_time}).value();
   std::cout << "listening on " << server.connect_string() << std::endl;
-  while (!stop.stop_requested()) std::this_thread::sleep_for(10ms);
+  std::promise<void> stopped;
+  const std::stop_callback on_stop(stop, [&] { stopped.set_value(); });
+  stopped.get_future().wait();
+  return {};
 }
 
-// One term of a leader. A real leader would do a step of its work where this one sleeps.
-void lead(const zkr::leadership& term, const std::string& id, const std::stop_token& stop) {
+// One term of a leader. A real leader would do a step of its work where this one prints the renewals of its lease.
+void lead(const zkr::leadership& term, const std::string& id) {
   zkr::time_point lease_end = term.valid_until();
   const auto print = [&](const char* event, zkr::time_point at, const char* reason = "") {
     std::cout << R"({"event":")" << event << R"(","path":")" << election_path << R"(","id":)" << std::quoted(id)
@@ -58,51 +45,41 @@ void lead(const zkr::leadership& term, const std::string& id, const std::stop_to
   const auto elected_at = zkr::boot_clock::now();
   if (!term.held()) return;
   print("granted", elected_at);
-  while (!stop.stop_requested()) {
-    std::this_thread::sleep_for(10ms);
+  // go_on() compares the lease with the clock, so it is right even if this process has just been paused.
+  while (term.go_on(10ms)) {
     const auto new_end = term.valid_until();
-    // held() compares the lease with the clock, so it is right even if this process has just been paused.
-    if (!term.held()) {
-      const auto now = zkr::boot_clock::now();
-      print("ended", now, now >= lease_end ? "expired" : "lost");
-      return;
-    }
-    if (new_end != lease_end) {
-      const char* event = new_end > lease_end ? "renewed" : "shortened";
-      lease_end = new_end;
-      print(event, zkr::boot_clock::now());
-    }
+    if (new_end == lease_end || !term.held()) continue;
+    const char* event = new_end > lease_end ? "renewed" : "shortened";
+    lease_end = new_end;
+    print(event, zkr::boot_clock::now());
   }
-  print("ended", zkr::boot_clock::now(), "resigned");
+  const bool resigns = term.held();
+  const auto now = zkr::boot_clock::now();
+  print("ended", now, resigns ? "resigned" : now >= lease_end ? "expired" : "lost");
 }
 
 template <typename Election>
-void campaign(const std::string& hosts, const std::string& id, const std::stop_token& stop) {
+zkr::result<void> campaign(const std::string& hosts, const std::string& id, const std::stop_token& stop) {
   // With close_on_crash, a companion process closes the session as soon as this process has died.
-  auto client =
-      zkr::client::connect({.hosts = hosts, .session_timeout = session_timeout, .close_on_crash = true}).value();
+  const zkr::client_options options{.hosts = hosts, .session_timeout = session_timeout, .close_on_crash = true};
+  auto client = zkr::client::connect(options, {.stop = stop}).value();
   Election election(client, {.path = election_path, .id = id});
 
   // run() waits for the leadership, calls the function, and resigns when it returns. It repeats this until stopped.
-  const auto end = election.run([&](const zkr::leadership& term) { lead(term, id, stop); }, {.stop = stop});
-  if (!stop.stop_requested()) end.value();  // throws the error
+  return election.run([&](const zkr::leadership& term) { lead(term, id); }, {.stop = stop});
 }
 
 }  // namespace
 
-int main(int argc, char** argv) try {
+int main(int argc, char** argv) {
   const std::string mode = argc > 1 ? argv[1] : "";
-  if (argc == 2 && mode == "server") {
-    serve(stop_on_signal());
-  } else if (argc == 4 && mode == "leader_election") {
-    campaign<zkr::leader_election>(argv[2], argv[3], stop_on_signal());
-  } else if (argc == 4 && mode == "claim_election") {
-    campaign<zkr::claim_election>(argv[2], argv[3], stop_on_signal());
-  } else {
+  if (argc == 2 && mode == "server") return zkr::run_service(serve);
+  if (argc != 4 || (mode != "leader_election" && mode != "claim_election")) {
     std::cerr << "usage: demo server\n       demo leader_election|claim_election HOST:PORT[,HOST:PORT...] ID\n";
     return 2;
   }
-} catch (const std::exception& problem) {
-  std::cerr << problem.what() << '\n';
-  return 1;
+  return zkr::run_service([&](const std::stop_token& stop) {
+    return mode == "leader_election" ? campaign<zkr::leader_election>(argv[2], argv[3], stop)
+                                     : campaign<zkr::claim_election>(argv[2], argv[3], stop);
+  });
 }

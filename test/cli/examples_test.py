@@ -11,7 +11,7 @@ from pathlib import Path
 
 from node_requests import delete_unasked
 from servers import reserve_port
-from tool import FACTOR, TOOL, companion_of, signal, tool_test, wait_until
+from tool import FACTOR, TOOL, signal, tool_test, wait_until
 
 README = Path(__file__).resolve().parents[2] / "README.md"
 FOLDER = Path(sys.argv.pop(1))
@@ -32,9 +32,10 @@ class examples(tool_test):
             self.assertEqual(self.succeeds("ls", "/example-election"), "")
 
     def test_leader(self):
-        status, out, err = self.run_example("leader", self.servers)
-        self.assertEqual((status, err), (0, ""))
-        self.assertRegex(out, r"^elected, fencing token \d+\nstep 1\nstep 2\nstep 3\n$")
+        example = self.start(FOLDER / "example_leader", self.servers, "a")
+        wait_until(lambda: example.out().count("leading, fencing token ") > 1, "two steps")
+        example.send(signal.SIGTERM)
+        self.assertEqual((example.wait(), example.err()), (0, ""))
 
     def test_demo_resigns_before_its_successor_leads(self):
         """The stage `demo` of .ci/run checks the failovers, whose time limits need idle CPUs."""
@@ -81,39 +82,51 @@ class examples(tool_test):
         self.assertRegex(journal.read_text(), r"^(working.*\n)\1*stopped\n(?!\1)(working.*\n){3}stopped\n$")
 
     def test_a_primary_hands_over_on_sigterm(self):
-        first = self.start(str(FOLDER / "example_primary"), self.servers, "a")
+        first = self.start(FOLDER / "example_primary", self.servers, "a", self.folder / "a")
         wait_until(lambda: "a: primary" in first.out(), "the first primary")
-        second = self.start(str(FOLDER / "example_primary"), self.servers, "b")
+        second = self.start(FOLDER / "example_primary", self.servers, "b", self.folder / "b")
         wait_until(lambda: self.succeeds("ls", "/service/election").count("\n") == 2, "a second candidate")
         first.send(signal.SIGTERM)
         self.assertEqual((first.wait(), first.err()), (0, ""))
-        self.assertIn("a: no longer primary\n", first.out())
         wait_until(lambda: "b: primary" in second.out(), "the next primary")
         second.send(signal.SIGTERM)
         self.assertEqual(second.wait(), 0)
 
     def test_a_broker_fails_if_another_one_has_taken_its_id(self):
-        server = self.start(TOOL, "server", "--port", "0", "--tick-time", "100ms", "--max-session-timeout", f"{2 * FACTOR}s")
-        hosts = wait_until(lambda: server.out().endswith("\n") and server.out(), "the server's address").split()[-1]
-        first = self.start(str(FOLDER / "example_brokers"), hosts, "1", "9092", str(self.folder / "first"))
-        wait_until(lambda: "the plan has brokers 1" in first.out(), "the plan")
-        first.send(signal.SIGSTOP)
-        wait_until(lambda: not self.succeeds("--servers", hosts, "ls", "/brokers/ids"), "the end of its session")
-        second = self.start(str(FOLDER / "example_brokers"), hosts, "1", "9093", str(self.folder / "second"))
-        wait_until(lambda: "registered" in second.out(), "the second registration")
-        first.send(signal.SIGCONT)
-        self.assertEqual(first.wait(), 1)
-        self.assertRegex(first.err().splitlines()[-1], "^broker_registry .*node_exists.*9093")
+        for name, sign in ("broker", "partition 3"), ("controller", "the plan has brokers 1"):
+            with self.subTest(name):
+                hosts = self.hosts_with_short_sessions()
+                first = self.start(FOLDER / f"example_{name}", hosts, "1", "9092", self.folder / f"first-{name}")
+                wait_until(lambda: sign in first.out(), "the first broker")
+                first.send(signal.SIGSTOP)
+                wait_until(lambda: not self.succeeds("--servers", hosts, "ls", "/brokers/ids"), "the end of its session")
+                second = self.start(FOLDER / f"example_{name}", hosts, "1", "9093", self.folder / f"second-{name}")
+                wait_until(lambda: sign in second.out(), "the second broker")
+                first.send(signal.SIGCONT)
+                self.assertEqual(first.wait(), 1)
+                self.assertRegex(first.err(), "broker_registry .*node_exists")
 
-    def test_a_controller_whose_container_was_killed_frees_the_role_when_it_restarts(self):
-        words = (str(FOLDER / "example_brokers"), self.hosts_with_long_sessions(), "1", "9092", str(self.folder / "session"))
-        first = self.start(*words)
-        wait_until(lambda: "the plan has brokers 1" in first.out(), "the plan")
-        os.kill(wait_until(lambda: companion_of(first.pid), "the companion"), signal.SIGKILL)
+    def test_a_service_whose_container_was_killed_gets_its_role_back_when_it_restarts(self):
+        for name, sign, *words in ("primary", "a: primary", "a"), ("broker", "partition 3", "1", "9092"):
+            with self.subTest(name):
+                command = (FOLDER / f"example_{name}", self.hosts_with_long_sessions(), *words, self.folder / name)
+                first = self.start(*command)
+                wait_until(lambda: sign in first.out(), "the first process")
+                first.kill_with_companion()
+                first.wait()
+                second = self.start(*command)
+                wait_until(lambda: sign in second.out(), "the restarted process")
+
+    def test_a_broker_continues_near_its_last_batch_after_a_crash(self):
+        first = self.start(FOLDER / "example_broker", self.servers, "1", "9092", self.folder / "first")
+        wait_until(lambda: self.zkr("get", "/topics/orders/checkpoints/0").stdout, "a checkpoint")
         first.send(signal.SIGKILL)
-        first.wait()
-        second = self.start(*words)
-        wait_until(lambda: "broker 1: controller" in second.out(), "the next controller")
+        second = self.start(FOLDER / "example_broker", self.servers, "2", "9093", self.folder / "second")
+        self.assertGreater(int(wait_until(lambda: re.search(r"partition 0 from offset (\d+)\n", second.out()), "the next owner")[1]), 0)
+
+    def hosts_with_short_sessions(self):
+        server = self.start(TOOL, "server", "--port", "0", "--tick-time", "100ms", "--max-session-timeout", f"{2 * FACTOR}s")
+        return wait_until(lambda: server.out().endswith("\n") and server.out(), "the server's address").split()[-1]
 
     def hosts_with_long_sessions(self):
         timeout = f"{600 * FACTOR}s"
@@ -121,7 +134,8 @@ class examples(tool_test):
         return wait_until(lambda: server.out().endswith("\n") and server.out(), "the server's address").split()[-1]
 
     def test_sigterm_ends_the_wait_for_a_server(self):
-        for name, *words in (("primary", "a"), ("brokers", "1", "9092", str(self.folder / "session"))):
+        session = self.folder / "session"
+        for name, *words in ("leader", "a"), ("primary", "a", session), ("broker", "1", "9092", session), ("controller", "1", "9092", session):
             with self.subTest(name), socket.create_server(("127.0.0.1", 0)) as silent:
                 silent.settimeout(60 * FACTOR)
                 example = self.start(str(FOLDER / f"example_{name}"), f"127.0.0.1:{silent.getsockname()[1]}", *words)
@@ -194,15 +208,16 @@ class examples(tool_test):
         self.assertRegex(out, r"^broker 7, epoch \d+, registered 1 times\nbroker 7 at 10\.0\.0\.7:9092\n$")
 
     def test_controller(self):
-        first = self.start(str(FOLDER / "example_controller"), self.servers, "1")
-        epoch = int(wait_until(lambda: re.search(r"epoch (\d+): broker 1 ", first.out()), "the first controller")[1])
-        second = self.start(str(FOLDER / "example_controller"), self.servers, "2")
-        wait_until(lambda: f"epoch {epoch}: broker 2 " in first.out(), "the second broker")
+        hosts = self.hosts_with_short_sessions()
+        first = self.start(FOLDER / "example_controller", hosts, "1", "9092", self.folder / "first")
+        epoch = int(wait_until(lambda: re.search(r"epoch (\d+): the plan has brokers 1\n", first.out()), "the first controller")[1])
+        second = self.start(FOLDER / "example_controller", hosts, "2", "9093", self.folder / "second")
+        wait_until(lambda: f"epoch {epoch}: the plan has brokers 1 2\n" in first.out(), "the second broker")
         first.send(signal.SIGTERM)
-        self.assertEqual((first.wait(), first.out().splitlines()[-1], first.err()), (0, "draining: signal", ""))
-        wait_until(lambda: f"controller, epoch {epoch + 1}\n" in second.out(), "the second controller")
-        delete_unasked(self.servers, "/controller")
-        wait_until(lambda: f"aborting: taken_away\ncontroller, epoch {epoch + 2}\n" in second.out(), "the next term")
+        self.assertEqual((first.wait(), first.err()), (0, ""))
+        wait_until(lambda: f"epoch {epoch + 1}: the plan has brokers 2\n" in second.out(), "the second controller")
+        delete_unasked(hosts, "/controller")
+        wait_until(lambda: f"epoch {epoch + 2}: the plan has brokers 2\n" in second.out(), "the next term")
 
     def test_service_discovery(self):
         self.assertEqual(self.run_example("service_discovery", self.servers, "8080"), (0, "use 10.0.0.7:8080\n", ""))
@@ -269,9 +284,9 @@ class examples(tool_test):
     def test_usage(self):
         for name in ["election", "claim_election", "mutex", "counter", "double_barrier", "membership", "broker_registry",
                      "service_discovery", "watch", "transaction", "change_notifications", "config", "config_store",
-                     "primary", "brokers", "leader", "fenced_writer"]:
+                     "primary", "broker", "controller", "leader", "fenced_writer"]:
             status, out, err = self.run_example(name)
-            self.assertEqual((status, out), (2, ""))
+            self.assertEqual((status, out), (1 if name in ("primary", "broker", "controller") else 2, ""))
             self.assertIn("usage: ", err)
 
 

@@ -7,6 +7,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
+EXAMPLES = sorted((ROOT / "examples").rglob("*.?pp"))
 # Words as `wc -w` counts them, including code. A correction that does not fit belongs on a reference page.
 MOST_WORDS = {
     "README.md": 850,
@@ -15,7 +16,6 @@ MOST_WORDS = {
     "docs/getting_started/broker.md": 1500,
     "docs/getting_started/job.md": 1500,
 }
-LEADERS_LOOP = "while (lead.held() && !lead.at_risk().stop_requested()) {"
 
 
 class manual(unittest.TestCase):
@@ -28,10 +28,19 @@ class manual(unittest.TestCase):
             headings = re.findall(r"^## (.*)$", page.read_text("utf-8"), re.MULTILINE)
             self.assertNotIn("Limits", headings[:-1], page)
 
-    def test_all_samples_have_one_condition_for_the_loop_of_a_leader(self):
-        loop = re.compile(r"^ *((?:while|for) \(.*\blead\..*)$", re.MULTILINE)
-        loops = {line for page in PAGES for line in loop.findall(page.read_text("utf-8"))}
-        self.assertEqual(loops, {LEADERS_LOOP})
+    def test_every_loop_of_a_holder_asks_go_on(self):
+        loop = re.compile(r"^ *(?:} )?(?:while|for) \(.*(?:held|at_risk|lost|go_on)\(.*$", re.MULTILINE)
+        loops = [line for page in [*PAGES, *EXAMPLES] for line in loop.findall(page.read_text("utf-8"))]
+        self.assertGreater(len(loops), 10)
+        self.assertEqual([line for line in loops if "go_on(" not in line], [])
+
+    def test_no_example_handles_signals_itself(self):
+        for example in EXAMPLES:
+            self.assertNotRegex(example.read_text("utf-8"), r"sigwait|sigtimedwait|sigmask|sigaction|signal_set", example)
+
+    def test_no_guide_sets_a_session_timeout(self):
+        for guide in "primary", "broker", "job":
+            self.assertNotRegex((ROOT / f"docs/getting_started/{guide}.md").read_text("utf-8"), r"(?<!max-)session[-_]timeout", guide)
 
 
 if __name__ == "__main__":

@@ -38,13 +38,14 @@ ELSEWHERE = {
 # The arguments that follow the server's address.
 ARGUMENTS = {
     "examples/broker_registry.cpp": ["7"],
-    "examples/brokers.cpp": ["7", "9092", "{folder}/session"],
+    "examples/broker.cpp": ["7", "9092", "{folder}/session"],
     "examples/cluster.cpp": ["broker", "7", "9092"],
-    "examples/controller.cpp": ["7"],
+    "examples/controller.cpp": ["7", "9092", "{folder}/session"],
     "examples/double_barrier.cpp": ["1", "a"],
     "examples/fenced_writer.cpp": ["100"],
+    "examples/leader.cpp": ["a"],
     "examples/membership.cpp": ["a"],
-    "examples/primary.cpp": ["a"],
+    "examples/primary.cpp": ["a", "{folder}/session"],
     "examples/service_discovery.cpp": ["8080"],
 }
 # The znodes that an example waits for.
@@ -54,10 +55,11 @@ ZNODES = {
 }
 # These examples run until a signal ends them, which the test sends when they have printed this.
 LAST_OUTPUT = {
-    "examples/brokers.cpp": r"fencing token \d+\n",
+    "examples/broker.cpp": r"from offset \d+\n",
     "examples/cluster.cpp": r"broker 7: joined\n",
-    "examples/controller.cpp": r"controller, epoch \d+\n",
+    "examples/controller.cpp": r"the plan has .*\n",
     "examples/coroutine_election.cpp": r"fencing token \d+\n",
+    "examples/leader.cpp": r"fencing token \d+\n",
     "examples/primary.cpp": r"fencing token \d+\n",
 }
 

@@ -30,7 +30,7 @@ TEST_F(ElectionSamples, leader_election) {
   if (!won) {
     std::cerr << "not elected: " << won.error().message() << '\n';
   } else {
-    while (won->held() && work_on_next_batch(won->remaining())) {
+    while (won->go_on() && work_on_next_batch(won->remaining())) {
     }
     if (auto verdict = won->resign(); !verdict) std::cerr << "led no longer: " << verdict.error().message() << '\n';
   }
@@ -85,7 +85,7 @@ TEST_F(ElectionSamples, watchdog) {
   zkr::leader_election election(client, {.path = "/app/primary", .id = "host-1", .health = health});
   auto end = election.run(
       [&](zkr::leadership& lead) {
-        while (lead.held() && !lead.at_risk().stop_requested()) {
+        while (lead.go_on()) {
           serve_one_request();  // if this hangs for 5 s, another candidate takes over
           health.feed();
         }

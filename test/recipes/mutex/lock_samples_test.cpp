@@ -33,7 +33,7 @@ TEST_F(LockSamples, lock) {
   if (!lock) {
     std::cerr << "no lock: " << lock.error().message() << '\n';
   } else {
-    while (lock->held() && convert_next_file(lock->remaining())) {
+    while (lock->go_on() && convert_next_file(lock->remaining())) {
     }
     if (auto verdict = lock->release({}); !verdict) std::cerr << "lost it: " << verdict.error().message() << '\n';
   }

@@ -27,7 +27,7 @@ TEST_F(SemaphoreSamples, permit) {
   if (!permit) {
     std::cerr << "no licence: " << permit.error().message() << '\n';
   } else {
-    while (permit->held() && simulate_step(permit->remaining())) {
+    while (permit->go_on() && simulate_step(permit->remaining())) {
     }
   }  // given back here
   // end

@@ -78,8 +78,8 @@ class logs {
 };
 
 std::int64_t batch_size(const zkr::config_view& settings) {
-  const auto value = settings->content->find("batch");
-  return value == settings->content->end() ? 1 : number_in(value->second, 1);
+  const auto value = settings.content->find("batch");
+  return value == settings.content->end() ? 1 : number_in(value->second, 1);
 }
 
 // sample
@@ -105,7 +105,10 @@ zkr::result<void> run_broker(zkr::client& client, int id, int port, bool restart
   say(name + ": joined");
 
   const zkr::timer timer(client);
-  while (timer.wait_for(200ms, {.stop = stop})) owned->append(batch_size(settings.snapshot()));
+  while (timer.wait_for(200ms, {.stop = stop})) {
+    const auto now = settings.snapshot();  // reads memory, not the server
+    owned->append(batch_size(*now));
+  }
 
   // For a quick restart, the partitions wait for this broker. Otherwise the other brokers get them.
   const zkr::call_options wait{.timeout = 10s};

@@ -5,6 +5,7 @@
 #include "kit/acl_inheritance.hpp"
 #include "recipes/config_store/index_recovery.hpp"
 #include "recipes/config_store/load_machine.hpp"
+#include "zkrecipes/recipes/kit/helpers.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 #include "zkrecipes/tree.hpp"
 
@@ -70,23 +71,36 @@ void config_publication::read_index() {
 
 void config_publication::on_read(const result<node>& index, const result<acl_list>& acl) {
   if (!index || !acl) return on_unread(index ? acl.error() : index.error());
-  if (auto chosen = of_->options().acl.empty() ? zkr::detail::acl_for_readers(*acl) : std::optional(*acl)) {
-    acl_ = *std::move(chosen);
+  if (!of_->options().acl.empty()) {
+    acl_ = *acl;
     return on_index(*index);
   }
+  if (zkr::detail::can_be_copied(*acl)) return inherit_acl(*index, *acl, {});
   auto identified = [this, index = *index, acl = *acl](const result<std::vector<identity>>& own) {
     if (!own && own.error().code() != errc::unsupported) return on_unread(own.error());
-    auto chosen = own ? zkr::detail::acl_for_readers(acl, *own) : std::nullopt;
-    if (!chosen) {
-      return end(failure(errc::no_auth,
-                         "copying the store's ACL to a new generation requires ADMIN permission; get that "
-                         "permission, or give the ACL in the option acl"));
-    }
-    acl_ = *std::move(chosen);
-    on_index(index);
+    inherit_acl(index, acl, own.value_or(std::vector<identity>()));
   };
   read<std::vector<identity>>([this](auto done) { steps().async_who_am_i(std::move(done), rest()); },
                               std::move(identified));
+}
+
+void config_publication::inherit_acl(const node& index, const acl_list& acl, const std::vector<identity>& own) {
+  using zkr::detail::public_permissions;
+  const bool is_open = zkr::detail::exposes_children(public_permissions(acl));
+  const auto whole = zkr::detail::whole_acl(acl, own);
+  if (!whole && !is_open) {
+    return end(failure(errc::no_auth,
+                       "copying the store's ACL to a new generation requires ADMIN permission; get that "
+                       "permission, or give the ACL in the option acl"));
+  }
+  acl_ = whole.value_or(open_acl());
+  const auto setting = zkr::detail::acl_or_default(steps(), {});
+  if (is_open && !setting.empty() && (public_permissions(acl_) & ~public_permissions(setting)) != 0) {
+    return end(failure(errc::invalid_argument,
+                       "the store is open to every client, although this client's default_acl is not; protect the "
+                       "store with zkr acl set -r, or set the option acl to open_acl() to keep it open"));
+  }
+  on_index(index);
 }
 
 void config_publication::on_unread(const error& why) {

@@ -33,6 +33,7 @@ class config_publication final : public zkr::detail::compound<config_published> 
   void attempt();
   void read_index();
   void on_read(const result<node>& index, const result<acl_list>& acl);
+  void inherit_acl(const node& index, const acl_list& acl, const std::vector<identity>& own);
   void on_unread(const error& why);
   void on_index(const node& index);
   void on_history(config_index all);

@@ -155,7 +155,8 @@ void start_get_acl(client_core& core, std::string path, handler<node_acl> done, 
       [](const call& self) -> wire::request { return wire::get_acl_request{.path = self.path}; },
       [](const wire::reply& body) {
         const auto& reply = std::get<wire::get_acl_reply>(body);
-        return node_acl{reply.acl, reply.stat};
+        // ClickHouse Keeper reports the open ACL as an empty list.
+        return node_acl{reply.acl.empty() ? open_acl() : reply.acl, reply.stat};
       });
   send(core, one, std::move(refused), std::move(to), wait);
 }

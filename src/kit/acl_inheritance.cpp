@@ -5,32 +5,15 @@
 namespace zkr::detail {
 namespace {
 
-bool allows_reading(const acl_entry& entry) { return (entry.perms & perms::read) != 0; }
-
 bool names_identity(const acl_entry& entry, const identity& who) {
   return entry.scheme == who.scheme && entry.id == (hides_its_hash(entry) ? who.name + ":x" : who.name);
 }
 
-/// If several entries let a user read, as during a change of its password, the client cannot tell which is its own.
-bool is_own_entry(const acl_entry& entry, const acl_list& parent, const std::vector<identity>& own) {
-  const auto lets_user_read = [&entry](const acl_entry& other) {
-    return other.id == entry.id && allows_reading(other);
-  };
-  return std::ranges::count_if(parent, lets_user_read) == 1 &&
-         std::ranges::any_of(own, [&entry](const identity& who) { return names_identity(entry, who); });
-}
-
-/// The permissions that `parent` gives to each of the identities that the scheme auth stands for. An entry without
-/// READ permission does not count, because it may have another password.
-std::int32_t common_permissions(const acl_list& parent, const std::vector<identity>& own) {
-  std::int32_t common = perms::all;
-  for (const auto& who : own) {
-    if (who.scheme == "ip") continue;
-    std::int32_t granted = 0;
-    for (const auto& entry : parent) granted |= names_identity(entry, who) && allows_reading(entry) ? entry.perms : 0;
-    common &= granted;
-  }
-  return common;
+/// Whether `who` has exactly one entry, which gives these permissions. If a user has several entries, as during a change
+/// of its password, the client cannot tell which is its own.
+bool has_only_entry(const acl_list& acl, const identity& who, std::int32_t permissions) {
+  const auto names_it = [&who](const acl_entry& entry) { return names_identity(entry, who); };
+  return std::ranges::count_if(acl, names_it) == 1 && std::ranges::find_if(acl, names_it)->perms == permissions;
 }
 
 }  // namespace
@@ -39,24 +22,34 @@ bool hides_its_hash(const acl_entry& entry) noexcept { return entry.scheme == "d
 
 bool can_be_copied(const acl_list& acl) noexcept { return std::ranges::none_of(acl, hides_its_hash); }
 
-std::optional<acl_list> acl_for_readers(const acl_list& parent, const std::vector<identity>& own) {
-  const bool is_public = std::ranges::any_of(
-      parent, [](const acl_entry& entry) { return entry.scheme == "world" && allows_reading(entry); });
-  acl_list copied;
-  bool needs_own = false;
-  for (const auto& entry : parent) {
-    if (!hides_its_hash(entry)) {
-      copied.push_back(entry);
-    } else if (!is_public && allows_reading(entry)) {  // The other permissions are of no use.
-      if (!is_own_entry(entry, parent, own)) return std::nullopt;
-      needs_own = true;
-    }
+std::int32_t public_permissions(const acl_list& acl) noexcept {
+  std::int32_t all = 0;
+  for (const acl_entry& one : acl) {
+    if (one.scheme == "world" && one.id == "anyone") all |= one.perms;
   }
-  if (!needs_own) return copied.empty() ? std::nullopt : std::optional(copied);
-  const auto common = common_permissions(parent, own);
-  if ((common & perms::read) == 0) return std::nullopt;
-  copied.push_back({common, "auth", ""});
-  return copied;
+  return all;
+}
+
+std::optional<acl_list> whole_acl(const acl_list& shown, const std::vector<identity>& own) {
+  if (can_be_copied(shown)) return shown;
+  acl_list whole;
+  std::int32_t own_perms = 0;
+  for (const auto& entry : shown) {
+    if (!hides_its_hash(entry)) {
+      whole.push_back(entry);
+      continue;
+    }
+    // The server would hide nothing if an entry with ADMIN permission had this client's password.
+    const auto is_named = [&entry](const identity& who) { return names_identity(entry, who); };
+    if ((entry.perms & perms::admin) != 0 || std::ranges::none_of(own, is_named)) return std::nullopt;
+    own_perms = entry.perms;
+  }
+  // The scheme auth gives the same permissions to all of the client's identities except its address.
+  for (const auto& who : own) {
+    if (who.scheme != "ip" && !has_only_entry(shown, who, own_perms)) return std::nullopt;
+  }
+  whole.push_back({own_perms, "auth", ""});
+  return whole;
 }
 
 }  // namespace zkr::detail

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <vector>
 
@@ -15,9 +16,17 @@ namespace zkr::detail {
 /// Whether the ACL can be given to another znode as it is.
 [[nodiscard]] bool can_be_copied(const acl_list& acl) noexcept;
 
-/// Returns an ACL for a znode that is only read once it has been created. It has the same readers as `parent`, and
-/// gives no permission that `parent` does not give. Returns nothing if that is impossible.
-/// @param own  This client's identities, if they are known. They can stand in for hidden entries.
-[[nodiscard]] std::optional<acl_list> acl_for_readers(const acl_list& parent, const std::vector<identity>& own = {});
+/// Returns the permissions that an ACL gives to world:anyone.
+[[nodiscard]] std::int32_t public_permissions(const acl_list& acl) noexcept;
+
+/// Whether these public permissions let any client list, delete and replace a znode's children.
+[[nodiscard]] constexpr bool exposes_children(std::int32_t public_perms) noexcept {
+  return (~public_perms & (perms::create | perms::remove | perms::read)) == 0;
+}
+
+/// Returns an ACL that gives every identity the same permissions as `shown`, or nothing if the server hides the entry
+/// of another user.
+/// @param own  This client's identities. The scheme auth replaces their hidden entries.
+[[nodiscard]] std::optional<acl_list> whole_acl(const acl_list& shown, const std::vector<identity>& own);
 
 }  // namespace zkr::detail

@@ -14,12 +14,17 @@ from tool import TOOL, tool_test, wait_until
 
 ANN = {"ZKR_AUTH": "digest:ann:secret"}
 BOB = {"ZKR_AUTH": "digest:bob:secret"}
+CREATOR = ANN | {"ZKR_DEFAULT_ACL": "creator"}
+CHOOSES_OPEN = {"ZKR_DEFAULT_ACL": "open"}
 PRIVATE = ("--acl", "auth::cdrwa")
 OPEN = ["world:anyone:cdrwa"]
 
 # The commands that hold a znode while COMMAND runs, without their PATH, and how many znodes they create with /app/sub.
 HOLDERS = {("lock",): 4, ("lock", "--shared"): 4, ("lock", "--permits", "2"): 6, ("elect",): 4, ("elect", "--claim"): 5,
            ("register",): 3, ("register", "--service", "shop"): 5}
+# A line for each command that creates znodes below /app, and ends by itself.
+CREATORS = ("create -p /app/a/b", "config set /app/c k=v", "queue put /app/q task", "lock /app/l true", "lock /app/j --once-per 1h true",
+            "elect /app/e --claim -- true", "register /app/r -- true", "reserve /app/v run --idle-limit 1h")
 
 
 def digest(user, permissions):
@@ -111,14 +116,98 @@ class bundled(tool_test):
         self.fails(1, "use ZKR_AUTH", "get", "/app/x")
 
     def test_without_the_option_znodes_are_open(self):
-        self.hold("lock", "/app/x")
-        self.assertEqual(list(self.acls("/app").values()), [OPEN] * 3)
+        self.succeeds("lock", "/app/x", "true")
+        self.assertEqual(list(self.acls("/app").values()), [OPEN] * 2)
 
-    def test_credentials_need_no_option_and_lock_no_other_user_out_of_an_open_tree(self):
-        for line in "create -p /apps/ann/x", "lock /apps/ann/lock true", "elect /apps/ann/leader --claim -- true", "queue put /apps/ann/q task":
-            self.succeeds(*line.split(), env=ANN)
-        self.succeeds("lock", "/apps/bob/lock", "true", env=BOB)
+    def test_a_client_with_credentials_must_choose_the_open_acl(self):
+        for line in *CREATORS, "shard /app/g --count 1 -- true", "queue work /app/q -- true", "handoff /app/e":
+            self.fails(1, "give their ACL with --acl, or set ZKR_DEFAULT_ACL", *line.split(), env=ANN)
+        self.fails(1, "give its ACL with --acl or ZKR_DEFAULT_ACL", "create", "/x",
+                   env=ANN | {"ZKR_SERVERS": f"zk://{self.env['ZKR_SERVERS']}/app?chroot=create"})
+        self.assertEqual(self.succeeds("ls", "/", env=ANN), "zookeeper\n")
         self.succeeds("doctor", env=ANN)
+        for line in CREATORS:
+            self.succeeds(*line.split(), env=ANN | CHOOSES_OPEN)
+        self.assertEqual({tuple(acl) for acl in self.acls("/app").values()}, {tuple(OPEN)})
+        self.fails(1, "would be open to every client", "config", "set", "/app/c", "password=secret", env=ANN)
+
+    def test_the_default_acl_replaces_a_more_public_one(self):
+        for root in OPEN, ["auth::cdrwa", "world:anyone:r"]:
+            self.succeeds("acl", "set", "/", *root, env=ANN)
+            for line in CREATORS:
+                self.succeeds(*line.split(), env=CREATOR)
+            self.assert_private("/app", 12)
+            self.succeeds("release", "/app/v", "run", env=ANN)
+            self.succeeds("rm", "-r", "/app", env=ANN)
+        self.fails(1, "ZKR_DEFAULT_ACL: this ACL would lock this client out", "lock", "/app/x", "true", env=ANN | {"ZKR_DEFAULT_ACL": "auth::r"})
+
+    def test_the_default_acl_replaces_no_acl_that_is_as_private(self):
+        shared = [digest("ann", "cdrwa"), digest("bob", "cdrwa")]
+        self.succeeds("create", "/app", "--acl", shared[0], "--acl", shared[1])
+        for name, setting in enumerate(("creator", "open", "creator,world:anyone:r")):
+            self.succeeds("create", f"/app/{name}", env=ANN | {"ZKR_DEFAULT_ACL": setting})
+        self.assertEqual(list(self.acls("/app").values()), [shared] * 4)
+
+    def test_the_default_acl_applies_if_none_can_be_inherited_but_opens_nothing(self):
+        self.succeeds("create", "/app", "--acl", digest("ann", "cdrw"), "--acl", digest("bob", "cdrwa"))
+        for setting in "open", "creator,world:anyone:r":
+            self.fails(1, "give their ACL with --acl", "create", "/app/x", env=ANN | {"ZKR_DEFAULT_ACL": setting})
+        self.succeeds("create", "/app/x", env=CREATOR)
+        self.assert_private("/app/x", 1)
+
+    def test_the_default_acl_is_neither_ignored_in_a_store_nor_locks_its_readers_out(self):
+        self.succeeds("config", "set", "/app", "k=v")
+        for acl in OPEN, ["auth::cdrwa", "world:anyone:r"]:
+            self.succeeds("acl", "set", "-r", "/app", *acl, env=ANN)
+            self.fails(1, "protect it with zkr acl set -r", "config", "set", "/app", "password=secret", env=CREATOR)
+            self.assertEqual(self.succeeds("config", "get", "/app"), "k=v\n")
+        self.succeeds("acl", "set", "-r", "/app", "auth::cdrwa", env=ANN)
+        self.succeeds("config", "set", "/app", "password=secret", env=CREATOR)
+        self.assert_private("/app", 3)
+
+    def test_no_new_znode_locks_the_administrator_out(self):
+        self.succeeds("create", "/app", *PRIVATE, "--acl", "world:anyone:cdrw", env=ANN)
+        for line in CREATORS:
+            self.succeeds(*line.split())
+        self.succeeds("acl", "set", "-r", "/app", "world:anyone:r", digest("bob", "cdrw"), "auth::cdrwa", env=ANN)
+        for line in CREATORS:
+            self.fails(1, "requires ADMIN permission; give their ACL with --acl", *line.split(), env=BOB)
+
+    def test_a_holder_inherits_no_acl_that_keeps_others_from_breaking_its_lock(self):
+        self.succeeds("create", "/app", "--acl", "auth::cdra", env=ANN)
+        for words in HOLDERS:
+            self.fails(1, "the permissions cdrw; give their ACL with --acl", *words, "/app/x", "--", "true", env=ANN)
+
+    def test_copies_open_nothing_unless_that_is_allowed(self):
+        self.succeeds("create", "-p", "/db/password", "secret")
+        exported = self.succeeds("export", "/db").encode()
+        for number, readers in enumerate(((), ("--acl", "world:anyone:r"))):
+            top = f"/prod{number}"
+            self.succeeds("create", "-p", f"{top}/old/db", *PRIVATE, *readers, env=ANN)
+            before = self.acls(top)
+            for line in (f"cp /db {top}/db", f"mv /db {top}/db", f"mirror /db {top}/db", f"import --under {top}", f"cp /db {top}/old/db --keep",
+                         f"cp /db {top}/old/db --replace", f"mv /db {top}/old/db --replace", f"mirror /db {top}/old/db",
+                         f"import --under {top}/old --replace", f"cp /db {top}/db --dry-run"):
+                self.fails(1, "or use --allow-open", *line.split(), data=exported, env=ANN)
+            self.assertEqual(self.acls(top), before)
+            self.succeeds("cp", "/db", f"{top}/old/db", "--replace", "--allow-open", env=ANN)
+            self.succeeds("import", "--under", top, "--allow-open", data=exported, env=ANN)
+            self.assertEqual(self.acls(f"{top}/db"), {f"{top}/db": OPEN, f"{top}/db/password": OPEN})
+        for env in ANN, CREATOR:
+            self.fails(1, "add the field acl to line 1", "import", data=b'{"path": "/new", "data": "secret"}', env=env)
+
+    def test_copies_keep_what_is_open_on_purpose(self):
+        self.succeeds("create", "/app", *PRIVATE, env=ANN)
+        self.succeeds("create", "/app/public", "--acl", *OPEN, env=ANN)
+        self.succeeds("create", "/open")
+        self.succeeds("acl", "set", "/", "auth::cdrwa", "world:anyone:r", env=ANN)
+        self.succeeds("cp", "/open", "/restored", env=ANN)
+        for line in "cp /app /copy", "cp /app /copy --keep", "cp /app /copy --replace", "mirror /app /copy":
+            self.succeeds(*line.split(), env=ANN)
+            self.assertEqual(self.acls("/copy")["/copy/public"], OPEN)
+            self.succeeds("rm", "/copy/public", env=ANN)
+        self.succeeds("acl", "set", "/", "auth::cdrwa", env=ANN)
+        self.fails(1, "or use --allow-open", "cp", "/open", "/hidden", env=ANN)
 
     def test_holders_inherit_the_acl_of_a_protected_tree(self):
         for number, (words, created) in enumerate(HOLDERS.items()):
@@ -258,6 +347,17 @@ class bundled(tool_test):
         self.assert_private("/b", 3)
         self.succeeds("config", "set", "/c", "a=1", env=ANN)
         self.assert_private("/c", 2)
+
+
+class on_keeper(tool_test):
+    def test_an_empty_acl_is_the_open_one(self):
+        server = self.start(TOOL, "server", "--port", "0", "--compat", "keeper")
+        keeper = wait_until(lambda: server.out().endswith("\n") and server.out(), "its address").split()[-1]
+        self.env = {"ZKR_SERVERS": keeper}
+        for line in "config set /app/c a=1", "config set /app/c a=2", "cp /app /backup/today/app", f"cp /app {self.servers}/app":
+            self.succeeds(*line.split())
+        self.assertEqual(self.succeeds("acl", "get", "/app").split(), OPEN)
+        self.assertIn("/app\n", self.succeeds("find", "/app", "--world-writable"))
 
 
 @unittest.skipUnless(apache.WANTED and apache.INSTALLED, "only with scripts/test --apache")

@@ -35,7 +35,7 @@ SHOW = """-- sh -c 'echo "$ZKR_ID"; "$TOOL" grep . "$ZKR_PATH"; "$TOOL" tree "$Z
 JOB = " --start-within --attempts --retry-delay --time-limit --max-clock-skew"
 SHARING = " --extra-pattern --temporary-path"
 LOCK = "--exclusive --try --wait --conflict-exit-code --stop-signal" + SHARING
-COPY = " --counters --source-no-tls --target-no-tls --source-no-auth --target-no-auth"
+COPY = " --allow-open --counters --source-no-tls --target-no-tls --source-no-auth --target-no-auth"
 
 # A working line for each mode of a command, with the options whose effect in that mode needs a longer scenario. Every other
 # option must change what the line does, or zkr must name it in a message. A line with & is terminated when it has started to work.
@@ -65,7 +65,7 @@ MODES = {
 SCENARIOS = {
     "": "--version --servers --session-timeout --timeout --verbose --config",
     "partitions": "--drain --undrain --pause --resume --grow --acl --wait --each --json", "handoff": "--to --acl", "break": "--lease --epoch-path",
-    "import": "--under --keep --replace --dry-run --counters --allow-incomplete", "reconfig": "--add --remove --dry-run",
+    "import": "--under --keep --replace --dry-run --counters --allow-incomplete --allow-open", "reconfig": "--add --remove --dry-run",
     "status": "--json", "sessions": "--json", "top": "--interval --count", "doctor": "--cert-days --failover --json",
     "ensemble init": "--dir --client-port --quorum-port --election-port --tick-time --tls --zookeeper",
     "ensemble start": "--dir --member --zookeeper", "ensemble stop": "--dir --member", "ensemble status": "--dir --json",

@@ -101,7 +101,7 @@ class security(tool_test):
 
     def test_access_lists(self):
         self.env = {"ZKR_SERVERS": self.servers, "ZKR_AUTH": "digest:ann:pw"}
-        self.succeeds("create", "/hers")
+        self.succeeds("create", "/hers", "--acl", "world:anyone:cdrwa")
         self.assertEqual(self.succeeds("acl", "get", "/hers"), "world:anyone:cdrwa\n")
         self.succeeds("acl", "set", "/hers", "auth::cdrwa", "ip:10.0.0.0/8:r")
         self.assertRegex(self.succeeds("acl", "get", "/hers"), r"^digest:ann:\S{28}:cdrwa\nip:10\.0\.0\.0/8:r\n$")

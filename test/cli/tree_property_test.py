@@ -175,6 +175,7 @@ class scenario:
             words = ["--servers", self.hosts(source), verb, source.path, self.hosts(target) + target.path]
         else:
             words = ["--servers", self.hosts(target), verb, self.hosts(source) + source.path, target.path]
+        words.append("--allow-open")
         words += ["--allow-empty", "--allow-root"] if verb == "mirror" else [f"--{mode}"] if mode in ("keep", "replace") else []
 
         self.step_start = len(self.log)

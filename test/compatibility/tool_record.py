@@ -116,7 +116,7 @@ class tool:
         self.env = {name: value for name, value in os.environ.items() if not name.startswith("ZKR_")}
         self.env["PATH"] = f"{self.path.parent}:{self.env['PATH']}"
         if port:
-            self.env |= {"ZKR_SERVERS": f"127.0.0.1:{port}", "ZKR_AUTH": USER}
+            self.env |= {"ZKR_SERVERS": f"127.0.0.1:{port}", "ZKR_AUTH": USER, "ZKR_DEFAULT_ACL": "open"}
 
     def __call__(self, *arguments, data=b"", status=0):
         """Runs the tool and returns its standard output. Any other exit status than `status` is an error."""

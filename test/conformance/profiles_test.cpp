@@ -111,6 +111,17 @@ TEST_P(profile_conformance, keeper_keeps_the_pzxid_when_a_child_is_deleted) {
   EXPECT_EQ(writer.stat("/").pzxid == before, is_keeper());
 }
 
+TEST_P(profile_conformance, keeper_reports_the_open_acl_as_an_empty_list) {
+  const auto acl_of = [this](std::string_view path) {
+    const wire::reply body = zk.call(wire::get_acl_request{path}).as(opcode::get_acl);
+    return std::get<wire::get_acl_reply>(body).acl;
+  };
+  create("/a");
+  create("/b", read_acl());
+  EXPECT_EQ(acl_of("/a"), is_keeper() ? acl_list() : open_acl());
+  EXPECT_EQ(acl_of("/b"), read_acl());
+}
+
 TEST_P(profile_conformance, a_failed_read_among_several_can_be_decoded) {
   if (is({apache_3_5})) return;
   const auto reply = zk.call(wire::multi_read_request{{wire::get_data_request{"/none"}, wire::get_data_request{"/"}}});

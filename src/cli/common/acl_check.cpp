@@ -10,7 +10,7 @@
 #include "cli/common/exit_status.hpp"
 #include "cli/common/text.hpp"
 #include "client/core/acl_trial.hpp"
-#include "kit/acl_inheritance.hpp"
+#include "client/core/default_acl.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/transaction.hpp"
 
@@ -45,28 +45,28 @@ bool shows_lockout(const error& failure) {
   return failure.code() == errc::no_auth && failure.failed_operation().value_or(0) > 0;
 }
 
-/// If the server did not answer, the ACL is unchecked. Any other error is not about the ACL, and the command reports it.
-int require_answer(const error& failure) {
-  return failure.code() == errc::connection_loss || failure.code() == errc::timed_out ? complain(failure)
-                                                                                      : exit_status::ok;
+bool is_unanswered(const error& failure) {
+  return failure.code() == errc::connection_loss || failure.code() == errc::timed_out;
 }
 
-int check_own_access(operations& client, const acl_list& acl, const acl_use& use, const call_options& wait) {
+/// @param origin  The option or variable that has given the ACL.
+int check_own_access(operations& client, std::string_view origin, const acl_list& acl, const acl_use& use,
+                     const call_options& wait) {
   const auto failure = probe_acl_near(client, acl, use, wait);
   if (failure.code() == errc::invalid_acl) {
     const bool has_auth = std::any_of(acl.begin(), acl.end(), [](const auto& entry) { return entry.scheme == "auth"; });
     return exit_with(
-        exit_status::failure,
-        "--acl: the server rejects this ACL; {}check each scheme and ID, and give one entry per --acl",
+        exit_status::failure, "{}: the server rejects this ACL; {}check each scheme and ID", origin,
         has_auth ? "the scheme auth needs credentials (ZKR_AUTH, --login, --kerberos or --cert); also " : "");
   }
   if (shows_lockout(failure)) {
     return exit_with(exit_status::failure,
-                     "--acl: this ACL would lock this client out of its own znodes; give the permissions {} to one of "
+                     "{}: this ACL would lock this client out of its own znodes; give the permissions {} to one of "
                      "the identities that zkr whoami prints",
-                     permission_letters(use.needed));
+                     origin, permission_letters(use.needed));
   }
-  return require_answer(failure);
+  // Any other error is not about the ACL, and the command reports it.
+  return is_unanswered(failure) ? complain(failure) : exit_status::ok;
 }
 
 /// A digest ID without its hash, which servers hide from most clients.
@@ -105,50 +105,89 @@ void warn_of_open_znodes(operations& client, const acl_list& acl, const std::vec
   }
 }
 
-int inherit_acl(operations& client, acl_list& acl, const acl_use& use, const call_options& wait) {
-  std::string path = use.directory;
-  auto above = client.get_acl(path, wait);
-  while (!above && above.error().code() == errc::no_node && path != "/") {
-    path = std::string(parent_path(path));
-    above = client.get_acl(path, wait);
-  }
-  if (!above && above.error().code() == errc::no_node) return exit_status::ok;  // The command reports a missing chroot.
-  if (!above) {
-    const bool is_denied = above.error().code() == errc::no_auth;
-    return complain(above.error(),
-                    is_denied ? "if this client may create znodes there, give their ACL with --acl" : "");
-  }
-  const auto anyone = public_permissions(above->acl);
-  if (anyone == perms::all) return exit_status::ok;
+/// What new znodes can take over from the nearest existing znode above them.
+struct inheritance {
+  std::string from;
+  std::int32_t public_perms = 0;  ///< Those of `from`, or all if it does not protect its children.
+  std::optional<acl_list> acl = {};
+  std::string obstacle = {};  ///< Why there is no `acl`.
+  std::string remedy = {};    ///< An alternative to --acl, as the end of a sentence.
+};
 
-  auto copy = detail::can_be_copied(above->acl)
-                  ? std::optional(above->acl)
-                  : detail::acl_for_readers(above->acl, client.who_am_i(wait).value_or(std::vector<identity>()));
-  if (copy) {
-    const auto failure = probe_acl_near(client, *copy, use, wait);
-    if (!shows_lockout(failure)) {
-      acl = *std::move(copy);
-      return require_answer(failure);
-    }
+result<inheritance> find_inheritance(operations& client, acl_use use, const call_options& wait) {
+  auto above = client.get_acl(use.directory, wait);
+  while (!above && above.error().code() == errc::no_node && use.directory != "/") {
+    use.directory = std::string(parent_path(use.directory));
+    above = client.get_acl(use.directory, wait);
   }
-  // Such an ACL protects only its own znode, because any client can list, delete and replace the children.
-  constexpr std::int32_t over_children = perms::create | perms::remove | perms::read;
-  if ((anyone & over_children) == over_children) return exit_status::ok;
-  const auto why = detail::can_be_copied(above->acl)
-                       ? fmt::format("it does not give this client the permissions {}", permission_letters(use.needed))
-                       : std::string("copying its password hashes requires ADMIN permission");
-  return exit_with(exit_status::failure,
-                   "new znodes cannot inherit the ACL of {}, because {}; give their ACL with --acl", printable(path),
-                   why);
+  inheritance found{.from = use.directory};
+  if (!above && above.error().code() == errc::no_auth) {
+    found.obstacle = "this client may not read it (no_auth)";
+    found.remedy = ", or " + permission_advice();
+    return found;
+  }
+  if (!above && above.error().code() != errc::no_node) return above.error();
+  found.public_perms = above ? public_permissions(above->acl) : perms::all;  // The command reports a missing chroot.
+  if (found.public_perms != perms::all) {
+    const auto own = detail::can_be_copied(above->acl) ? std::vector<identity>() : client.who_am_i(wait);
+    if (!own && own.error().code() != errc::unsupported) return own.error();
+    found.acl = detail::whole_acl(above->acl, own.value_or(std::vector<identity>()));
+    found.obstacle = "copying its password hashes requires ADMIN permission";
+  }
+  if (found.acl) {
+    use.needed |= perms::read | perms::write;  // zkr break writes to the znode of a holder.
+    const auto failure = probe_acl_near(client, *found.acl, use, wait);
+    if (is_unanswered(failure)) return failure;
+    if (shows_lockout(failure)) found.acl.reset();
+    found.obstacle = fmt::format("it does not give this client the permissions {}", permission_letters(use.needed));
+  }
+  if (detail::exposes_children(found.public_perms)) {
+    found.public_perms = perms::all;
+    if (!found.acl) found.acl = open_acl();
+  }
+  return found;
 }
 
 }  // namespace
 
-int choose_acl(operations client, acl_list& acl, const acl_use& use, const call_options& wait) {
-  if (acl.empty()) return inherit_acl(client, acl, use, wait);
-  const int status = check_own_access(client, acl, use, wait);
-  if (status == exit_status::ok && !use.relied_on.empty()) warn_of_open_znodes(client, acl, use.relied_on, wait);
-  return status;
+bool defaults_to_open_acl(const connection_settings& with) {
+  const acl_list& setting = with.other.default_acl;
+  return setting.empty() ? !detail::has_credentials(make_client_options(with))
+                         : public_permissions(setting) == perms::all;
+}
+
+int choose_acl(operations client, const connection_settings& with, acl_list& acl, const acl_use& use,
+               const call_options& wait) {
+  if (!acl.empty()) {
+    const int status = check_own_access(client, "--acl", acl, use, wait);
+    if (status == exit_status::ok && !use.relied_on.empty()) warn_of_open_znodes(client, acl, use.relied_on, wait);
+    return status;
+  }
+  const auto above = find_inheritance(client, use, wait);
+  if (!above) return complain(above.error());
+  const acl_list& setting = with.other.default_acl;
+  if (above->acl && (setting.empty() || (public_permissions(*above->acl) & ~public_permissions(setting)) == 0)) {
+    acl = *above->acl;
+    if (public_permissions(acl) != perms::all || defaults_to_open_acl(with)) return exit_status::ok;
+    return exit_with(exit_status::failure,
+                     "new znodes under {} would be open to every client, although this client has credentials; give "
+                     "their ACL with --acl, or set ZKR_DEFAULT_ACL to creator or open",
+                     printable(above->from));
+  }
+  const bool shuts_out_readers = use.keeps_readers && above->from == use.directory;
+  if (!setting.empty() && !shuts_out_readers && (public_permissions(setting) & ~above->public_perms) == 0) {
+    acl = setting;
+    return check_own_access(client, "ZKR_DEFAULT_ACL", acl, use, wait);
+  }
+  if (above->acl) {
+    return exit_with(exit_status::failure,
+                     "{} gives every client permissions that ZKR_DEFAULT_ACL does not; protect it with zkr acl set -r, "
+                     "or give the ACL of the new znodes with --acl",
+                     printable(above->from));
+  }
+  return exit_with(exit_status::failure,
+                   "new znodes cannot inherit the ACL of {}, because {}; give their ACL with --acl{}",
+                   printable(above->from), above->obstacle, above->remedy);
 }
 
 std::optional<client> connect_for_acl(const connection_settings& with) {

@@ -23,13 +23,19 @@ struct acl_use {
   std::int32_t needed = usual_permissions;
   /// The znodes whose ACLs the protection depends on. If they exist already, they keep the ACL that they have.
   std::vector<std::string> relied_on = {};
+  /// Whether all readers of an existing `directory` must be able to read the new znodes, so that ZKR_DEFAULT_ACL cannot apply.
+  bool keeps_readers = false;
 };
 
-/// Checks `acl`, which is the value of --acl. If it is empty, it becomes the ACL of `use.directory` or of its nearest
-/// ancestor that exists, and stays empty only if that znode is open. Prints an error if the ACL cannot be copied, if the server
-/// rejects it, or if it would lock this client out. With --acl, prints a warning for each znode of `relied_on` that others may
-/// change although `acl` would not let them. Changes nothing on the server. @return an exit status.
-[[nodiscard]] int choose_acl(operations client, acl_list& acl, const acl_use& use, const call_options& wait = {});
+/// Chooses the ACL of a command's new znodes by the rule in docs/client/security.md, and stores it in `acl`, which holds the
+/// value of --acl. Prints an error if the rule yields no ACL, if the server rejects the ACL, or if it would lock this client
+/// out. With --acl, prints a warning for each znode of `relied_on` that others may change although `acl` would not let them.
+/// Changes nothing on the server. @return an exit status.
+[[nodiscard]] int choose_acl(operations client, const connection_settings& with, acl_list& acl, const acl_use& use,
+                             const call_options& wait = {});
+
+/// Whether ZKR_DEFAULT_ACL is the open ACL, or the client has neither that setting nor credentials.
+[[nodiscard]] bool defaults_to_open_acl(const connection_settings& with);
 
 /// Like connect_or_complain(). A client can create its chroot with the ACL while it connects, which is before choose_acl(). This one
 /// does so only if the ACL gives it the usual permissions.

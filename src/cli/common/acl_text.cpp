@@ -2,7 +2,6 @@
 
 #include "cli/common/text.hpp"
 #include "core/acl_notation.hpp"
-#include "kit/acl_inheritance.hpp"
 
 namespace zkr::cli {
 
@@ -16,14 +15,6 @@ std::string permission_letters(std::int32_t permissions) {
     if ((permissions & known.bit) != 0) letters.push_back(known.letter);
   }
   return letters;
-}
-
-std::int32_t public_permissions(const acl_list& list) noexcept {
-  std::int32_t all = 0;
-  for (const acl_entry& one : list) {
-    if (one.scheme == "world" && one.id == "anyone") all |= one.perms;
-  }
-  return all;
 }
 
 std::optional<acl_entry> parse_acl(std::string_view text) { return detail::parse_acl_entry(text); }

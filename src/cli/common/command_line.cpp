@@ -61,7 +61,7 @@ CLI::Option* add_acl(CLI::App& app, acl_list& acl) {
           "--acl", take,
           "ACL entry for every znode that this command creates, such as auth::cdrwa.\n"
           "Repeat the option for more entries (default: the ACL of the nearest\n"
-          "existing znode above them)")
+          "existing znode above them, or ZKR_DEFAULT_ACL if that is less public)")
       ->check(CLI::Validator(valid, ""))
       ->expected(1)
       ->allow_extra_args(false)

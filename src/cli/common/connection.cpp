@@ -8,6 +8,7 @@
 #include "cli/common/exit_status.hpp"
 #include "cli/common/text.hpp"
 #include "client/core/access.hpp"
+#include "client/core/default_acl.hpp"
 #include "client/core/silent_observer.hpp"
 #include "client/session/host_list.hpp"
 
@@ -80,7 +81,6 @@ client_options make_client_options(const connection_settings& with) {
   if (with.session_timeout) options.session_timeout = *with.session_timeout;
   if (with.timeout && *with.timeout > duration::zero()) options.operation_timeout = *with.timeout;
   if (!with.chroot_acl.empty()) options.default_acl = with.chroot_acl;
-  if (options.default_acl.empty()) options.default_acl = open_acl();
   if (!options.observer) options.observer = std::make_shared<detail::silent_observer>();  // Commands print errors.
   options.tls = with.tls;
   if (with.login) options.login = with.login;
@@ -90,6 +90,10 @@ client_options make_client_options(const connection_settings& with) {
     options.auth.push_back({one.substr(0, colon), one.substr(colon + 1)});
   }
   if (with.verbose) options.observer = std::make_shared<verbose_observer>();
+  if (options.default_acl.empty()) {  // choose_acl() asks for it if necessary, but a chroot would exist by then.
+    if (detail::has_credentials(options)) options.chroot = missing_chroot::fail;
+    options.default_acl = open_acl();
+  }
   return options;
 }
 
@@ -143,6 +147,8 @@ int complain_about_connecting(const connect_outcome& failed, const connection_se
 
 int complain_about_connecting(const error& why, const connection_settings& with, std::string_view last_attempt) {
   if (!with.servers_problem.empty()) return reject_servers(with, exit_status::failure);
+  if (why.code() == errc::no_chroot && with.other.chroot != make_client_options(with).chroot)
+    return complain(why, "to create it with credentials, give its ACL with --acl or ZKR_DEFAULT_ACL");
   switch (why.code()) {
     case errc::timed_out: {
       const auto last = last_attempt.empty() ? "" : fmt::format(" ({})", last_attempt);

@@ -134,9 +134,9 @@ int with_store(const connection_settings& with, const arguments& given, Action w
   auto connected = connect_for_acl(with);
   if (!connected) return exit_status::failure;
   auto acl = given.acl;
-  // An existing store gives its own ACL to each generation.
-  if (!acl.empty() || (given.publishes && code_of(connected->exists(given.path)) == errc::no_node)) {
-    const int status = choose_acl(*connected, acl, {.directory = given.path, .relied_on = {given.path}});
+  if (given.publishes) {
+    const int status =
+        choose_acl(*connected, with, acl, {.directory = given.path, .relied_on = {given.path}, .keeps_readers = true});
     if (status != exit_status::ok) return status;
   }
   const auto length = given.history == 0 ? std::nullopt : std::optional(given.history);
@@ -166,11 +166,7 @@ CLI::App* add_publication(CLI::App& config, const char* name, const char* meanin
   add_integer(
       *action, "--history", given->history, 1, 1000,
       "Number of generations to keep, from 1 to 1000\n(default: as many as the store has now, and at least 10)");
-  add_acl(*action, given->acl)
-      ->description(
-          "ACL entry for every znode that this command creates, such as auth::cdrwa.\n"
-          "Repeat the option for more entries (default: the ACL of PATH, or\n"
-          "of the nearest existing znode above it)");
+  add_acl(*action, given->acl);
   given->publishes = true;
   return action;
 }

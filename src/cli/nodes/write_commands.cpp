@@ -72,18 +72,12 @@ std::string parent_of_new_znode(const create_arguments& given) {
   return std::string(parent_path(given.path + "0"));  // the stem of a sequential znode may end in a slash
 }
 
-/// Any valid --acl will do for the znode itself, but an inherited ACL must let the client read and write it. The client also
-/// needs CREATE permission on the parents that it creates.
-int choose_create_acl(client& with, const create_arguments& given, acl_list& acl) {
-  const auto parent = parent_of_new_znode(given);
-  std::int32_t needed = acl.empty() ? perms::read | perms::write : 0;
-  if (given.parents && code_of(with.exists(parent)) == errc::no_node) needed |= perms::create;
-  return choose_acl(with, acl, {.directory = parent, .needed = needed});
-}
-
-int create(client& with, const create_arguments& given, std::string data) {
+int create(client& with, const connection_settings& settings, const create_arguments& given, std::string data) {
+  // Any valid ACL will do for the znode itself, but the client needs CREATE permission on the parents that it creates.
+  acl_use use{.directory = parent_of_new_znode(given), .needed = 0};
+  if (given.parents && code_of(with.exists(use.directory)) == errc::no_node) use.needed = perms::create;
   auto acl = given.acl;
-  if (const int status = choose_create_acl(with, given, acl); status != exit_status::ok) return status;
+  if (const int status = choose_acl(with, settings, acl, use); status != exit_status::ok) return status;
   create_options options;
   options.acl = acl;
   options.mode = parse_mode(given).value_or(create_mode::persistent);
@@ -120,7 +114,7 @@ void add_create(CLI::App& app, command_line& line) {
     auto data = read_data(given->data);
     if (!data) return exit_status::failure;
     auto with = connect_or_complain(line.with);
-    return with ? create(*with, *given, std::move(*data)) : exit_status::failure;
+    return with ? create(*with, line.with, *given, std::move(*data)) : exit_status::failure;
   });
 }
 

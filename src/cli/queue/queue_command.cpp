@@ -114,7 +114,8 @@ int put_tasks(const connection_settings& with, const queue_arguments& given) {
   auto client = connect_for_acl(with);
   if (!client) return exit_status::failure;
   auto options = given.work.queue;
-  if (const int access = prepare_queue(*client, options, queue_wait(with)); access != exit_status::ok) return access;
+  if (const int access = prepare_queue(*client, with, options, queue_wait(with)); access != exit_status::ok)
+    return access;
   if (data->empty()) return create_queue(*client, options);
   const auto count = static_cast<std::int64_t>(data->size());
   const auto first = work_queue(*client, options).put_many(*std::move(data), queue_wait(with));
@@ -169,7 +170,7 @@ int remove_dead_letters(const connection_settings& with, const queue_arguments& 
   const auto client = connect_for_acl(with);
   if (!client) return exit_status::failure;
   auto options = given.work.queue;
-  int status = retries ? prepare_queue(*client, options, queue_wait(with)) : exit_status::ok;
+  int status = retries ? prepare_queue(*client, with, options, queue_wait(with)) : exit_status::ok;
   if (status != exit_status::ok) return status;
   auto ids = given.ids;
   if (given.all) {
@@ -250,29 +251,19 @@ void add_queue_command(CLI::App& app, command_line& line) {
   const auto add = [&](const char* name, const char* meaning, const std::function<int()>& run) {
     auto* command = queue->add_subcommand(name, meaning);
     add_path(*command, options.path)->description("Path of the queue");
-    command->callback([&line, given, run] {
-      given->work.queue.parent_acl = given->work.queue.acl;
-      line.run = run;
-    });
+    command->callback([&line, run] { line.run = run; });
     return command;
-  };
-  const auto add_queue_acl = [&](CLI::App& command) {
-    add_acl(command, options.acl)
-        ->description(
-            "ACL entry for every znode that this command creates, such as auth::cdrwa.\n"
-            "Repeat the option for more entries (default: the ACL of PATH/tasks, or\n"
-            "of the nearest existing znode above it; ZKR_DEFAULT_ACL replaces an open one)");
   };
 
   auto* put = add("put", "Add tasks to a queue", [&line, given] { return put_tasks(line.with, *given); });
   add_queue_put_options(*put, *given);
-  add_queue_acl(*put);
+  add_acl(*put, options.acl);
 
   auto* work = add("work", "Run a command for each task",
                    [&line, given] { return work_on_queue(line, given->work, given->has_max_retry_delay); });
   add_queue_work_options(*work, given->work);
   work->get_option("--max-retry-delay")->each([given](const std::string&) { given->has_max_retry_delay = true; });
-  add_queue_acl(*work);
+  add_acl(*work, options.acl);
   add_stop_signal(*work, line.signals);
   add_crash_options(*work, line.with);
 
@@ -290,7 +281,7 @@ void add_queue_command(CLI::App& app, command_line& line) {
                 retries ? "ID of a dead letter, or of a delayed task that is to run now" : "ID of a dead letter")
         ->type_name("INT");
     command->add_flag("--all", given->all, retries ? "Retry all dead letters" : "Delete all dead letters");
-    if (retries) add_queue_acl(*command);
+    if (retries) add_acl(*command, options.acl);
   }
   queue->footer(queue_footer);
 }

@@ -44,7 +44,8 @@ class work_loop final : public command_loop {
       if (!found) return complain(found.error());
     }
     auto options = settings_.queue;
-    if (const int status = prepare_queue(client_, options, request_wait()); status != exit_status::ok) return status;
+    if (const int status = prepare_queue(client_, connection_, options, request_wait()); status != exit_status::ok)
+      return status;
     // The claim outlasts --time-limit, because the command gets SIGTERM only then.
     if (auto& limit = options.task_time_limit) *limit += std::min(warn_before(), duration::max() - *limit);
     queue_.emplace(client_, std::move(options));
@@ -219,7 +220,8 @@ bool is_inside_queue(operations on, const std::string& path, const call_options&
 
 }  // namespace
 
-int prepare_queue(const client& with, work_queue_options& queue, const call_options& wait) {
+int prepare_queue(const client& with, const connection_settings& settings, work_queue_options& queue,
+                  const call_options& wait) {
   if (belongs_to_job(with, queue.path, wait)) {
     return exit_with(exit_status::failure, "{} belongs to a scheduled job; give the queue another path",
                      printable(queue.path));
@@ -229,7 +231,7 @@ int prepare_queue(const client& with, work_queue_options& queue, const call_opti
                      printable(queue.path), printable(parent_path(queue.path)));
   }
   const auto directory = queue.acl.empty() ? recipes::tasks::layout(queue.path).tasks : queue.path;
-  const int status = choose_acl(with, queue.acl, {.directory = directory, .relied_on = {queue.path}}, wait);
+  const int status = choose_acl(with, settings, queue.acl, {.directory = directory, .relied_on = {queue.path}}, wait);
   queue.parent_acl = queue.acl;
   return status;
 }

@@ -21,7 +21,8 @@ struct work_settings {
 };
 
 /// Checks the ACLs, and that the path is not a job's. Without --acl, it sets the queue's own ACL. @return an exit status.
-int prepare_queue(const client& with, work_queue_options& queue, const call_options& wait);
+int prepare_queue(const client& with, const connection_settings& settings, work_queue_options& queue,
+                  const call_options& wait);
 
 /// Runs the command once for each task, one at a time. @return the tool's exit status.
 int run_queue_worker(const connection_settings& connection, const work_settings& settings,

@@ -86,7 +86,7 @@ int hand_off(const connection_settings& with, const handoff_arguments& given) {
   if (children) patterns = with_own_patterns(std::move(patterns), children->names);
   auto acl = given.acl;
   const acl_use use{.directory = given.path, .needed = perms::read | perms::write};  // The successor writes its answer.
-  if (const int status = choose_acl(*client, acl, use); status != exit_status::ok) return status;
+  if (const int status = choose_acl(*client, with, acl, use); status != exit_status::ok) return status;
   signal_source signals(activity::changing);
   leader_election election(*client,
                            {.path = given.path, .acl = std::move(acl), .extra_lock_patterns = std::move(patterns)});

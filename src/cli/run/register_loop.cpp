@@ -94,8 +94,8 @@ int register_loop::start_processes() {
 int register_loop::begin() {
   const auto directory =
       settings_.service ? join_path(settings_.path, settings_.service->name) : std::string(parent_path(settings_.path));
-  const int status =
-      choose_acl(client_, settings_.acl, {.directory = directory, .relied_on = {directory}}, request_wait());
+  const int status = choose_acl(client_, connection_, settings_.acl, {.directory = directory, .relied_on = {directory}},
+                                request_wait());
   if (status != exit_status::ok) return status;
   if (service_ && service_->id.empty()) service_->id = recipes::random_uuid(client_);
   node_ = service_ ? join_path(directory, service_->id) : settings_.path;

@@ -64,7 +64,8 @@ class shard_loop final : public command_loop {
   int begin() override {
     const auto& path = settings_.group.path;
     auto options = settings_.group;
-    const int status = choose_acl(client_, options.acl, {.directory = path, .relied_on = {path}}, request_wait());
+    const int status =
+        choose_acl(client_, connection_, options.acl, {.directory = path, .relied_on = {path}}, request_wait());
     if (status != exit_status::ok) return status;
     options.drain_timeout = std::nullopt;
     const auto timeout = connection_.timeout.value_or(default_timeout) + options.id_wait;

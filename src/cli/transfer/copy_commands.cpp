@@ -75,6 +75,7 @@ struct end_arguments {
   location target;
   end_options source_options{"source"};
   end_options target_options{"target"};
+  bool allow_open = false;
 };
 
 void add_location(CLI::App& command, const char* name, location& into, const char* meaning) {
@@ -102,6 +103,7 @@ int connect_and_run(const std::string& verb, const connection_settings& global, 
   if (!from) return exit_status::failure;
   auto to = connect_end(given.target, std::move(for_target));
   if (!to) return exit_status::failure;
+  to->allows_open = given.allow_open;
   const auto overlap = ends_overlap(*from, *to);
   if (!overlap.has_value()) return complain(overlap.error(), "could not check whether SOURCE and TARGET overlap");
   if (*overlap) {
@@ -121,6 +123,7 @@ CLI::App& add_two_ended(CLI::App& app, command_line& line, const std::string& ve
   add_location(*command, "TARGET", given->target, "Root of the target subtree, as PATH or HOSTS/PATH");
   given->source_options.add_to(*command);
   given->target_options.add_to(*command);
+  add_allow_open(*command, given->allow_open);
   command->footer(std::string(ends_footer) + footer);
   line.on(command, [&line, verb, given, run] { return connect_and_run(verb, line.with, *given, run); });
   return *command;
@@ -171,6 +174,12 @@ void add_counter_option(CLI::App& command, counter_policy& into) {
                   "(default: copy them, but change nothing if that takes more than {} increments)",
                   most_counter_steps))
       ->type_name("MODE");
+}
+
+void add_allow_open(CLI::App& command, bool& into) {
+  command.add_flag("--allow-open", into,
+                   "Allow copies that give world:anyone more permissions than the tree that\n"
+                   "they join or the znodes that they replace");
 }
 
 void add_copy_wishes(CLI::App& command, copy_wishes& into) {

@@ -31,6 +31,7 @@ struct import_arguments {
   std::string under = "/";
   copy_wishes how;
   bool allow_incomplete = false;
+  bool allow_open = false;
 };
 
 int import_nodes(const connection_settings& settings, const import_arguments& given) {
@@ -41,6 +42,7 @@ int import_nodes(const connection_settings& settings, const import_arguments& gi
   if (const std::string edited = from->edit_warning(); !edited.empty()) warn_about_copy("import", edited);
   auto to = connect_end({{}, given.under}, settings);
   if (!to) return exit_status::failure;
+  to->allows_open = given.allow_open;
   helper_login login(*to);
   progress shown;
   importer work(*to, *from, "import", given.how.existing(), login, shown);
@@ -63,6 +65,7 @@ void add_import_command(CLI::App& app, command_line& line) {
   add_copy_wishes(*command, given->how);
   command->add_flag("--allow-incomplete", given->allow_incomplete,
                     "Import an export even if some of its lines are missing");
+  add_allow_open(*command, given->allow_open);
   command->footer(import_footer);
   line.on(command, [&line, given] { return import_nodes(line.with, *given); });
 }

@@ -91,6 +91,7 @@ class importer {
   [[nodiscard]] const node_source& source() const noexcept { return from_; }
   [[nodiscard]] node_source& source() noexcept { return from_; }
   [[nodiscard]] const operations& target() const noexcept { return with_; }
+  [[nodiscard]] const tree_end& target_end() const noexcept { return to_; }
   [[nodiscard]] std::string_view verb() const noexcept { return verb_; }
   /// Returns the latest zxid that the client has seen from the target's servers.
   [[nodiscard]] std::int64_t target_zxid() const;

@@ -29,6 +29,7 @@ struct tree_end {
   std::string servers;           ///< Without a chroot.
   std::string chroot;            ///< The client's chroot, or "".
   std::string path;              ///< Relative to the chroot.
+  bool allows_open = false;      ///< The option --allow-open, for a target.
 
   /// Returns the path from the real root of the ensemble.
   [[nodiscard]] std::string whole_path() const { return path == "/" && !chroot.empty() ? chroot : chroot + path; }

@@ -15,9 +15,25 @@ namespace {
 
 bool protects(std::int32_t public_perms) { return (public_perms & usual_permissions) != usual_permissions; }
 
+error open_znode_refusal(std::string why) { return error(errc::invalid_state, {}, {}, std::move(why)); }
+
+error opening_refusal(const node_source::entry& copy, std::string_view other, std::int32_t other_perms) {
+  return open_znode_refusal(
+      fmt::format("the copy {} would give every client the permissions {}, which {} does not give; protect the source, "
+                  "or use --allow-open",
+                  copy.path, permission_letters(copy.public_perms & ~other_perms), other));
+}
+
+/// An ACL that this client may not read counts as private.
+result<std::int32_t> public_permissions_in(const result<node_acl>& reply) {
+  if (code_of(reply) == errc::no_auth) return 0;
+  if (!reply) return reply.error();
+  return public_permissions(reply->acl);
+}
+
 struct nearest_znode {
   std::string_view path;
-  bool is_protected = false;
+  std::int32_t public_perms = 0;
 };
 
 /// Returns the nearest znode at or above `path` that the target has or gets from the source.
@@ -26,46 +42,82 @@ result<nearest_znode> find_nearest_znode(const importer& work, std::string_view 
   for (;; path = parent_path(path)) {
     if (const auto which = work.source().find(path); which && work.is_to_be_written(*which)) {
       const auto& entry = work.source().entries()[*which];
-      if (work.is_missing(*which) || entry.has_acl) return nearest_znode{path, protects(entry.public_perms)};
+      const bool gets_acl = work.is_missing(*which) || (entry.has_acl && work.is_in_the_way(*which));
+      if (gets_acl) return nearest_znode{path, entry.public_perms};
     }
-    const auto acl = target.get_acl(std::string(path));
-    if (acl) return nearest_znode{path, protects(public_permissions(acl->acl))};
-    if (acl.error().code() == errc::no_auth) return nearest_znode{path, true};
-    if (acl.error().code() != errc::no_node || path == "/") return acl.error();
+    const auto found = public_permissions_in(target.get_acl(std::string(path)));
+    if (found) return nearest_znode{path, *found};
+    if (found.error().code() != errc::no_node || path == "/") return found.error();
   }
+}
+
+/// Whether a copy is more public than the tree that it joins. An open part of a protected source stays open on purpose.
+bool opens_tree(const node_source& source, const node_source::entry& copy, const nearest_znode& above) {
+  // Many ensembles protect only their root, and leave the applications below it open.
+  if (above.path == "/" && (above.public_perms & perms::read) != 0) return false;
+  const auto own_parent =
+      copy.parent == node_source::no_parent ? perms::all : source.entries()[copy.parent].public_perms;
+  return !detail::exposes_children(above.public_perms) && (copy.public_perms & own_parent & ~above.public_perms) != 0;
+}
+
+result<void> check_new_znode(const importer& work, const node_source::entry& entry, const nearest_znode& above) {
+  const auto parent = parent_path(entry.path);
+  const bool is_protected = protects(above.public_perms);
+  if (above.path != parent && (is_protected || protects(entry.public_perms))) {
+    return open_znode_refusal(fmt::format(
+        "the missing parent {} would be open to every client, although {} is protected; create it first with zkr "
+        "create -p {}{}",
+        parent, is_protected ? above.path : std::string_view(entry.path), shell_word(std::string(parent)),
+        is_protected ? "" : " --acl ENTRY"));
+  }
+  if (work.target_end().allows_open) return {};
+  if (!entry.has_acl && (is_protected || !defaults_to_open_acl(work.target_end().settings))) {
+    return open_znode_refusal(fmt::format(
+        "{} would be open to every client, although {}; add the field acl to line {}, or use --allow-open", entry.path,
+        is_protected ? fmt::format("{} is protected", above.path) : "this client has credentials or ZKR_DEFAULT_ACL",
+        entry.line));
+  }
+  if (opens_tree(work.source(), entry, above)) return opening_refusal(entry, above.path, above.public_perms);
+  return {};
+}
+
+result<void> check_replaced_acls(const importer& work) {
+  operations target = work.target();
+  request_window window;
+  const auto& entries = work.source().entries();
+  for (std::size_t i = 0; i < entries.size() && window.admit(); ++i) {
+    const auto& entry = entries[i];
+    if (!work.is_in_the_way(i) || !work.is_to_be_written(i) || !entry.has_acl || entry.public_perms == 0) continue;
+    const auto take = [&window, &entry](const result<node_acl>& reply) {
+      const auto now = public_permissions_in(reply);
+      if (!now && now.error().code() != errc::no_node) window.fail(now.error());
+      if (now && (entry.public_perms & ~*now) != 0) window.fail(opening_refusal(entry, "the existing znode", *now));
+    };
+    target.async_get_acl(entry.path, window.then<node_acl>(take));
+  }
+  return window.finish();
 }
 
 }  // namespace
 
 result<void> check_open_znodes(const importer& work) {
-  const auto refusal = [](std::string why) { return error(errc::invalid_state, {}, {}, std::move(why)); };
   const auto& entries = work.source().entries();
   std::map<std::string_view, nearest_znode> by_parent;
   for (std::size_t i = 0; i < entries.size(); ++i) {
     const auto& entry = entries[i];
     if (!work.is_missing(i) || entry.path == "/") continue;
     const auto parent = parent_path(entry.path);
-    if (entry.has_acl && (entry.parent != node_source::no_parent || parent == "/")) continue;
+    const bool joins_target =
+        entry.parent == node_source::no_parent || parent == "/" || work.is_in_the_way(entry.parent);
+    if (entry.has_acl && !joins_target) continue;
     if (!by_parent.contains(parent)) {
       const auto found = find_nearest_znode(work, parent);
       if (!found) return found.error();
       by_parent.emplace(parent, *found);
     }
-    const nearest_znode& above = by_parent.at(parent);
-    if (above.path != parent && (above.is_protected || protects(entry.public_perms))) {
-      return refusal(fmt::format(
-          "the missing parent {} would be open to every client, although {} is protected; create it first with zkr "
-          "create -p {}{}",
-          parent, above.is_protected ? above.path : std::string_view(entry.path), shell_word(std::string(parent)),
-          above.is_protected ? "" : " --acl ENTRY"));
-    }
-    if (!entry.has_acl && above.is_protected) {
-      return refusal(
-          fmt::format("{} would be open to every client, although {} is protected; add the field acl to line {}",
-                      entry.path, above.path, entry.line));
-    }
+    if (auto checked = check_new_znode(work, entry, by_parent.at(parent)); !checked) return checked;
   }
-  return {};
+  return work.target_end().allows_open ? result<void>() : check_replaced_acls(work);
 }
 
 }  // namespace zkr::cli

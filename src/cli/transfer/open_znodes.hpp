@@ -4,9 +4,9 @@
 
 namespace zkr::cli {
 
-/// The source has no ACL for a missing parent or for a line without one, so the importer gives such a znode the open ACL.
-/// This checks, after `work` has looked, that none of them would lie below a protected znode, and that no missing parent would
-/// lie directly above one.
+/// Checks, after `work` has looked, that it would not weaken the target's protection. Unless the target allows that, no copy
+/// may give world:anyone more permissions than the znode that it replaces, or than the tree that it joins. A missing parent
+/// or a line without an ACL must not become an open znode beside a protected one.
 /// @par Errors  invalid_state: the detail names the znode, and says what to do.
 result<void> check_open_znodes(const importer& work);
 

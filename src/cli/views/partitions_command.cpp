@@ -112,7 +112,7 @@ int show_partitions(const connection_settings& connection, const partitions_argu
   if (!given.drain.empty()) {
     const acl_use use{.directory = join_path(given.path, recipes::partitions::group_paths::drained),
                       .needed = perms::read};
-    if (const int status = choose_acl(*with, acl, use); status != exit_status::ok) return status;
+    if (const int status = choose_acl(*with, connection, acl, use); status != exit_status::ok) return status;
   }
   partition_admin admin(*with, given.path, std::move(acl));
   const auto changed = change_group(admin, given, operation_wait(*with));

@@ -1,5 +1,7 @@
 #include "client/core/default_acl.hpp"
 
+#include <algorithm>
+
 namespace zkr::detail {
 namespace {
 
@@ -10,23 +12,25 @@ error missing_default_acl(std::string_view operation) {
                "ZKR_DEFAULT_ACL calls creator and open");
 }
 
+/// The scheme ensemble only checks the name of the ensemble.
+bool gives_identity(const auth_entry& entry) { return entry.scheme != "ensemble"; }
+
 }  // namespace
+
+bool has_credentials(const client_options& options) {
+  return std::ranges::any_of(options.auth, gives_identity) || options.login || options.kerberos ||
+         (options.tls && !options.tls->certificate_file.empty());
+}
 
 std::optional<error> why_refuse_credentials(std::string_view operation, const client_options& options,
                                             const auth_entry& entry) {
-  // The scheme ensemble only checks the name of the ensemble, and gives the client no identity.
-  if (!options.default_acl.empty() || entry.scheme == "ensemble") return std::nullopt;
+  if (!options.default_acl.empty() || !gives_identity(entry)) return std::nullopt;
   return missing_default_acl(operation);
 }
 
 result<void> validate_for_connect(const client_options& options) {
   if (auto valid = options.validate(); !valid) return valid;
-  for (const auto& entry : options.auth) {
-    if (auto refused = why_refuse_credentials("connect", options, entry)) return *std::move(refused);
-  }
-  const bool has_identity =
-      options.login || options.kerberos || (options.tls && !options.tls->certificate_file.empty());
-  if (has_identity && options.default_acl.empty()) return missing_default_acl("connect");
+  if (has_credentials(options) && options.default_acl.empty()) return missing_default_acl("connect");
   return {};
 }
 

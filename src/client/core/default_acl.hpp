@@ -10,6 +10,9 @@
 // standby may reach only at a failover.
 namespace zkr::detail {
 
+/// Whether the options give the client an identity other than its address.
+[[nodiscard]] bool has_credentials(const client_options& options);
+
 /// Returns an error if the options lack the ACL that these credentials require.
 [[nodiscard]] std::optional<error> why_refuse_credentials(std::string_view operation, const client_options& options,
                                                           const auth_entry& entry);

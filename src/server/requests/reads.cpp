@@ -78,7 +78,11 @@ void processor::get_acl(call& of) {
   const acl_list& acl = of.from.sees->state.acl_of(*found);
   if (!permits(acl, perms::read | perms::admin, of.from.who)) return reply_empty(of, errc::no_auth);
   reply_frame reply(*this, of);
-  reply.body().acl(permits(acl, perms::admin, of.from.who) ? acl : masked(acl));
+  if (profile_.keeper && acl == open_acl()) {
+    reply.body().acl(acl_list());
+  } else {
+    reply.body().acl(permits(acl, perms::admin, of.from.who) ? acl : masked(acl));
+  }
   reply.body().stat(client_stat(*found));
 }
 

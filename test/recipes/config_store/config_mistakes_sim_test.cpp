@@ -182,6 +182,22 @@ TEST_F(mistaken_store, publishes_nothing_if_its_acl_cannot_be_copied) {
   EXPECT_THAT(world.nodes("/c/"), ElementsAre());
 }
 
+TEST_F(mistaken_store, takes_no_secret_from_a_client_with_a_private_default_acl_while_it_is_open) {
+  publish_up_to(1);
+  const auto ann = process.connect({.auth = {{"digest", "ann:secret"}}, .default_acl = creator_all_acl()}).value();
+  store = config_store(ann, {.path = "/c"});
+  const auto refused = replace(2);
+  ASSERT_EQ(code_of(refused), errc::invalid_argument);
+  EXPECT_THAT(refused.error().message(), HasSubstr("zkr acl set -r"));
+  EXPECT_THAT(history().value(), ElementsAre(1));
+  store = config_store(ann, {.path = "/c", .acl = open_acl()});
+  EXPECT_TRUE(replace(2));
+  set_acl({{perms::all, "digest", digest_id("ann:secret")}, read_acl().front()});
+  store = config_store(ann, {.path = "/c"});
+  EXPECT_TRUE(replace(3)) << "the store has public readers on purpose";
+  store = config_store(zk, {.path = "/c"});
+}
+
 TEST_F(mistaken_store, can_be_replaced_after_a_change_of_password_has_locked_its_generations) {
   create("/c", "");
   store = config_store(zk, {.path = "/c", .acl = {{perms::all, "digest", digest_id("ann:old")}}});
@@ -274,20 +290,31 @@ TEST(config_publisher, does_not_let_a_lagging_server_decide_that_nothing_changes
   EXPECT_EQ(replace(far, 1), 3U);
 }
 
-TEST(acl_of_a_generation, replaces_hidden_entries_only_if_the_readers_stay_the_same) {
-  using zkr::detail::acl_for_readers;
+TEST(acl_of_a_generation, is_never_a_part_of_the_stores_acl) {
+  using zkr::detail::whole_acl;
   const acl_entry ann{perms::read | perms::write, "digest", "ann:x"};
   const acl_entry readers{perms::read, "ip", "10.0.0.0/8"};
   const std::vector<identity> as_ann{{"ip", "10.0.0.1"}, {"digest", "ann"}};
-  EXPECT_EQ(acl_for_readers({ann, read_acl().front()}), read_acl());
-  EXPECT_EQ(acl_for_readers({{perms::write, "digest", "bob:x"}, readers}), acl_list{readers});
-  EXPECT_EQ(acl_for_readers({ann, readers}, as_ann), (acl_list{readers, {ann.perms, "auth", ""}}));
-  EXPECT_FALSE(acl_for_readers({ann, readers})) << "ann would lose her access";
-  EXPECT_FALSE(acl_for_readers({ann}, {{"digest", "ann"}, {"digest", "bob"}})) << "bob would gain access";
-  EXPECT_FALSE(acl_for_readers({ann, ann}, as_ann)) << "her other password would lose its access";
-  EXPECT_EQ(acl_for_readers({{perms::read, "digest", "ann:x"}, {perms::write, "digest", "ann:x"}}, as_ann),
-            (acl_list{{perms::read, "auth", ""}}))
-      << "the entry for writing may have another password";
+  EXPECT_EQ(whole_acl({readers}, {}), acl_list{readers});
+  EXPECT_EQ(whole_acl({ann, readers}, as_ann), (acl_list{readers, {ann.perms, "auth", ""}}));
+  EXPECT_FALSE(whole_acl({ann, read_acl().front()}, {})) << "ann would lose her access";
+  EXPECT_FALSE(whole_acl({ann, {perms::write, "digest", "bob:x"}}, as_ann)) << "bob would lose his access";
+  EXPECT_FALSE(whole_acl({ann}, {{"digest", "ann"}, {"digest", "bob"}})) << "bob would gain access";
+  EXPECT_FALSE(whole_acl({ann, ann}, as_ann)) << "her other password would lose its access";
+  EXPECT_FALSE(whole_acl({{perms::all, "digest", "ann:x"}, readers}, as_ann)) << "this client has another password";
+}
+
+TEST(config_publisher, publishes_on_every_kind_of_server) {
+  for (const auto profile : server_compatibilities) {
+    simulation world({.compatibility = profile});
+    const auto zk = world.add_process().connect().value();
+    config_store store(zk, {.path = "/c"});
+    for (const std::uint64_t number : {1U, 2U}) {
+      EXPECT_TRUE(wait_for<config_published>(world, [&](auto done) {
+        store.async_replace(numbered(number), {}, std::move(done));
+      })) << to_string(profile);
+    }
+  }
 }
 
 }  // namespace

@@ -65,7 +65,8 @@ class bundled(tool_test):
 
     def test_anonymous_client_can_neither_queue_nor_break(self):
         holder, _ = self.hold("lock", "/app/x", *PRIVATE, "--acl", "world:anyone:r")
-        self.fails(1, "no_auth", "lock", "/app/x", "--", "true")
+        self.fails(1, "use ZKR_AUTH", "lock", "/app/x", "--", "true")
+        self.fails(1, "no_auth", "lock", "/app/x", "--acl", *OPEN, "--", "true")
         self.assertEqual(self.zkr("break", "/app/x", "--lease", "100ms").returncode, 1)
         self.assertRegex(self.succeeds("who", "/app/x"), r"\nholds ")
         self.assertTrue(holder.running())
@@ -354,8 +355,9 @@ class on_keeper(tool_test):
         server = self.start(TOOL, "server", "--port", "0", "--compat", "keeper")
         keeper = wait_until(lambda: server.out().endswith("\n") and server.out(), "its address").split()[-1]
         self.env = {"ZKR_SERVERS": keeper}
-        for line in "config set /app/c a=1", "config set /app/c a=2", "cp /app /backup/today/app", f"cp /app {self.servers}/app":
+        for line in "config set /app/c a=1", "config set /app/c a=2", "cp /app /backup/today/app":
             self.succeeds(*line.split())
+        self.zkr("cp", "/app", f"{self.servers}/app").check_returncode()  # It warns about fencing tokens.
         self.assertEqual(self.succeeds("acl", "get", "/app").split(), OPEN)
         self.assertIn("/app\n", self.succeeds("find", "/app", "--world-writable"))
 

@@ -137,8 +137,8 @@ class completeness(tool_test):
         self.assertRegex(self.succeeds("acl", "get", "/team/prod"), r"^digest:ann:\S+\n$")
 
     def test_a_chroot_gets_the_acl_again_after_a_wipe(self):
-        self.env["ZKR_AUTH"] = "digest:ann:secret"
         self.succeeds("create", "/top")
+        self.env["ZKR_AUTH"] = "digest:ann:secret"
         uri = f"zk://{self.servers}/top/app?chroot=create"
         self.fails(1, "lock this client out", "--servers", uri, "create", "/a", "--acl", "world:anyone:r")
         leader = self.elect("/e", "--servers", uri, "--acl", "auth::cdrwa", "--events")

@@ -818,7 +818,7 @@ class credentials(transfer_test):
         self.protect(self.here, "/vault")
         self.assertEqual(self.zkr("import", "--replace", data=json_lines({"path": "/vault", "data": "new"}), env=self.ANN).returncode, 0)
         self.assertEqual(self.here.tree()["/vault"], znode(b"new", (digest_entry(b"ann:one"),)))
-        for first in {"path": "/other"}, {"path": "/vault"}:
+        for first in {"path": "/other", "acl": ["world:anyone:cdrwa"]}, {"path": "/vault"}:
             self.fails(1, "add the field acl to line 2", "import", "--replace", data=json_lines(first, {"path": "/vault/a"}), env=self.ANN)
         self.fails(1, "add the field acl to line 2", "import", data=json_lines({"path": "/new", "acl": ["world:anyone:r"]}, {"path": "/new/a"}))
         self.assertEqual(list(self.here.tree()), ["/", "/vault"])
@@ -827,11 +827,12 @@ class credentials(transfer_test):
         address, there = self.other()
         there.authenticate(b"bob:two")
         self.here.authenticate(b"ann:one")
-        self.here.write({"/hers": znode(b"", (digest_entry(b"ann:one"),)), "/hers/a": znode(b"x")})
+        shared = (digest_entry(b"ann:one"), digest_entry(b"bob:two"))
+        self.here.write({"/hers": znode(b"", shared[:1]), "/hers/a": znode(b"x", shared)})
         there.write({"/his": znode(b"", (digest_entry(b"bob:two"),))})
         self.succeeds("cp", "--source-auth", "digest:eve:x", "--source-auth", "digest:ann:one", "/hers/a", f"{address}/his/cp",
                       "--target-auth", "digest:bob:two")
-        self.succeeds("mirror", "/hers/a", f"{address}/his/mirror", env={"ZKR_TARGET_AUTH": "digest:bob:two"})
+        self.succeeds("mirror", "/hers/a", f"{address}/his/mirror", env={"ZKR_SOURCE_AUTH": "digest:ann:one", "ZKR_TARGET_AUTH": "digest:bob:two"})
         both = ["--auth", "digest:ann:one", "--auth", "digest:bob:two"]
         for instead in (["--target-auth", "digest:eve:x"], ["--target-no-auth"]):
             self.fails(1, "no_auth", *both, "cp", "/hers/a", f"{address}/his/denied", *instead)

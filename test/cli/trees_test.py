@@ -122,7 +122,7 @@ class copying(trees_test):
             self.succeeds("acl", "set", path, f"digest:{ann}:cdrwa", env={"ZKR_SERVERS": at})
         for verb in ("cp", "mirror"):
             self.fails(1, "no_auth", verb, "/app", f"{other}/hers/{verb}")
-            self.succeeds("--auth", "digest:ann:secret", verb, "/app", f"{other}/hers/{verb}", "--target-auth", "digest:ann:secret")
+            self.succeeds("--auth", "digest:ann:secret", verb, "/app", f"{other}/hers/{verb}", "--allow-open", "--target-auth", "digest:ann:secret")
         self.assertIn(f"digest:{ann}:cdrwa", self.zkr("acl", "get", "/hers/cp/sub", "--auth", "digest:ann:secret",
                                                        env={"ZKR_SERVERS": other}).stdout.decode())
 

@@ -222,7 +222,7 @@ class incomplete(fake_ensemble):
         self.succeeds("create", "/group")
         self.env |= as_user("ann")
         self.elect("/group/a", *private, verb="register", session_ms=30000)
-        self.elect("/group/b", verb="register", session_ms=30000)
+        self.elect("/group/b", "--acl", "world:anyone:cdrwa", verb="register", session_ms=30000)
         wait_until(lambda: "2 hold" in self.succeeds("who", "/group"), "both members")
         del self.env["ZKR_AUTH"]
         self.expect(1, "no READ permission: /group/a\nmembership: 2 hold", [], "who", "/group")

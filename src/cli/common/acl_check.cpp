@@ -111,7 +111,6 @@ struct inheritance {
   std::int32_t public_perms = 0;  ///< Those of `from`, or all if it does not protect its children.
   std::optional<acl_list> acl = {};
   std::string obstacle = {};  ///< Why there is no `acl`.
-  std::string remedy = {};    ///< An alternative to --acl, as the end of a sentence.
 };
 
 result<inheritance> find_inheritance(operations& client, acl_use use, const call_options& wait) {
@@ -120,12 +119,8 @@ result<inheritance> find_inheritance(operations& client, acl_use use, const call
     use.directory = std::string(parent_path(use.directory));
     above = client.get_acl(use.directory, wait);
   }
-  inheritance found{.from = use.directory};
-  if (!above && above.error().code() == errc::no_auth) {
-    found.obstacle = "this client may not read it (no_auth)";
-    found.remedy = ", or " + permission_advice();
-    return found;
-  }
+  inheritance found{.from = use.directory, .obstacle = "this client may not read it (no_auth)"};
+  if (!above && above.error().code() == errc::no_auth) return found;
   if (!above && above.error().code() != errc::no_node) return above.error();
   found.public_perms = above ? public_permissions(above->acl) : perms::all;  // The command reports a missing chroot.
   if (found.public_perms != perms::all) {
@@ -186,8 +181,8 @@ int choose_acl(operations client, const connection_settings& with, acl_list& acl
                      printable(above->from));
   }
   return exit_with(exit_status::failure,
-                   "new znodes cannot inherit the ACL of {}, because {}; give their ACL with --acl{}",
-                   printable(above->from), above->obstacle, above->remedy);
+                   "new znodes cannot inherit the ACL of {}, because {}; give their ACL with --acl, or {}",
+                   printable(above->from), above->obstacle, permission_advice());
 }
 
 std::optional<client> connect_for_acl(const connection_settings& with) {

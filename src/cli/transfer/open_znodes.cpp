@@ -17,42 +17,42 @@ bool protects(std::int32_t public_perms) { return (public_perms & usual_permissi
 
 error open_znode_refusal(std::string why) { return error(errc::invalid_state, {}, {}, std::move(why)); }
 
-error opening_refusal(const node_source::entry& copy, std::string_view other, std::int32_t other_perms) {
-  return open_znode_refusal(
-      fmt::format("the copy {} would give every client the permissions {}, which {} does not give; protect the source, "
-                  "or use --allow-open",
-                  copy.path, permission_letters(copy.public_perms & ~other_perms), other));
-}
-
-/// An ACL that this client may not read counts as private.
-result<std::int32_t> public_permissions_in(const result<node_acl>& reply) {
-  if (code_of(reply) == errc::no_auth) return 0;
-  if (!reply) return reply.error();
-  return public_permissions(reply->acl);
-}
-
-struct nearest_znode {
+struct target_znode {
   std::string_view path;
   std::int32_t public_perms = 0;
+  bool is_readable = true;  ///< An ACL that this client may not read counts as private.
 };
 
+result<target_znode> existing_znode(std::string_view path, const result<node_acl>& reply) {
+  if (code_of(reply) == errc::no_auth) return target_znode{path, 0, false};
+  if (!reply) return reply.error();
+  return target_znode{path, public_permissions(reply->acl)};
+}
+
+error opening_refusal(const node_source::entry& copy, const target_znode& other) {
+  // After no_auth, the message also says how to authenticate.
+  return error(other.is_readable ? errc::invalid_state : errc::no_auth, {}, {},
+               fmt::format("the copy {} would give every client the permissions {}, which the existing znode {} does "
+                           "not give; protect the source, or use --allow-open",
+                           copy.path, permission_letters(copy.public_perms & ~other.public_perms), other.path));
+}
+
 /// Returns the nearest znode at or above `path` that the target has or gets from the source.
-result<nearest_znode> find_nearest_znode(const importer& work, std::string_view path) {
+result<target_znode> find_nearest_znode(const importer& work, std::string_view path) {
   operations target = work.target();
   for (;; path = parent_path(path)) {
     if (const auto which = work.source().find(path); which && work.is_to_be_written(*which)) {
       const auto& entry = work.source().entries()[*which];
       const bool gets_acl = work.is_missing(*which) || (entry.has_acl && work.is_in_the_way(*which));
-      if (gets_acl) return nearest_znode{path, entry.public_perms};
+      if (gets_acl) return target_znode{path, entry.public_perms};
     }
-    const auto found = public_permissions_in(target.get_acl(std::string(path)));
-    if (found) return nearest_znode{path, *found};
-    if (found.error().code() != errc::no_node || path == "/") return found.error();
+    auto found = existing_znode(path, target.get_acl(std::string(path)));
+    if (code_of(found) != errc::no_node || path == "/") return found;
   }
 }
 
 /// Whether a copy is more public than the tree that it joins. An open part of a protected source stays open on purpose.
-bool opens_tree(const node_source& source, const node_source::entry& copy, const nearest_znode& above) {
+bool opens_tree(const node_source& source, const node_source::entry& copy, const target_znode& above) {
   // Many ensembles protect only their root, and leave the applications below it open.
   if (above.path == "/" && (above.public_perms & perms::read) != 0) return false;
   const auto own_parent =
@@ -60,7 +60,7 @@ bool opens_tree(const node_source& source, const node_source::entry& copy, const
   return !detail::exposes_children(above.public_perms) && (copy.public_perms & own_parent & ~above.public_perms) != 0;
 }
 
-result<void> check_new_znode(const importer& work, const node_source::entry& entry, const nearest_znode& above) {
+result<void> check_new_znode(const importer& work, const node_source::entry& entry, const target_znode& above) {
   const auto parent = parent_path(entry.path);
   const bool is_protected = protects(above.public_perms);
   if (above.path != parent && (is_protected || protects(entry.public_perms))) {
@@ -77,7 +77,7 @@ result<void> check_new_znode(const importer& work, const node_source::entry& ent
         is_protected ? fmt::format("{} is protected", above.path) : "this client has credentials or ZKR_DEFAULT_ACL",
         entry.line));
   }
-  if (opens_tree(work.source(), entry, above)) return opening_refusal(entry, above.path, above.public_perms);
+  if (opens_tree(work.source(), entry, above)) return opening_refusal(entry, above);
   return {};
 }
 
@@ -89,9 +89,9 @@ result<void> check_replaced_acls(const importer& work) {
     const auto& entry = entries[i];
     if (!work.is_in_the_way(i) || !work.is_to_be_written(i) || !entry.has_acl || entry.public_perms == 0) continue;
     const auto take = [&window, &entry](const result<node_acl>& reply) {
-      const auto now = public_permissions_in(reply);
+      const auto now = existing_znode(entry.path, reply);
       if (!now && now.error().code() != errc::no_node) window.fail(now.error());
-      if (now && (entry.public_perms & ~*now) != 0) window.fail(opening_refusal(entry, "the existing znode", *now));
+      if (now && (entry.public_perms & ~now->public_perms) != 0) window.fail(opening_refusal(entry, *now));
     };
     target.async_get_acl(entry.path, window.then<node_acl>(take));
   }
@@ -102,7 +102,7 @@ result<void> check_replaced_acls(const importer& work) {
 
 result<void> check_open_znodes(const importer& work) {
   const auto& entries = work.source().entries();
-  std::map<std::string_view, nearest_znode> by_parent;
+  std::map<std::string_view, target_znode> by_parent;
   for (std::size_t i = 0; i < entries.size(); ++i) {
     const auto& entry = entries[i];
     if (!work.is_missing(i) || entry.path == "/") continue;

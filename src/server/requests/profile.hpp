@@ -42,6 +42,7 @@ struct profile {
   /// - It closes the connection without a reply after an unknown request. SASL is unknown.
   /// - An event of a recursive watch names the root of the watch instead of the znode that changed.
   /// - A failed read in a multiRead has no body.
+  /// - getACL returns an empty list for the open ACL.
   /// - Deleting a znode does not change the pzxid of its parent.
   bool keeper = false;
   std::string_view feature_flags = {};  ///< The data of Keeper's `/keeper/feature_flags`.

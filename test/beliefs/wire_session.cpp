@@ -67,6 +67,13 @@ errc wire_session::call(const wire::request& request) {
   return receive();
 }
 
+bool wire_session::await_event() {
+  const auto frame = channel_->receive(patience()).value_or("");
+  std::string_view body = frame;
+  const auto header = wire::decode_reply_header(body);
+  return header && header->xid == wire::xid_notification;
+}
+
 stat_t wire_session::stat(std::string_view path) {
   return call(wire::exists_request{path}) == errc::ok ? stat_ : stat_t{};
 }

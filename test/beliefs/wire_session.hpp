@@ -32,6 +32,8 @@ class wire_session {
   /// `connection_loss` or `timed_out`.
   errc receive(duration limit = patience());
   errc call(const wire::request& request);
+  /// Returns true if the next frame is a watch event. No reply may be outstanding.
+  bool await_event();
   /// Returns the metadata of a znode as the connected server has it, or zeros.
   stat_t stat(std::string_view path);
 

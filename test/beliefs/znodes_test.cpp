@@ -39,6 +39,32 @@ TEST_F(znodes, a_watch_event_comes_before_a_reply_that_shows_the_change) {
   EXPECT_THAT(reader.events(), ElementsAre(wire::event_type::removed));
 }
 
+// The session reaches the follower before that stalls, because the leader's reply to a handshake would wait in the stall too.
+TEST_F(znodes, a_lagging_follower_shows_the_change_of_a_watch_event_only_after_a_transaction) {
+  wire_session watcher(role::other_follower);
+  ASSERT_EQ(watcher.call(wire::exists_request{path, true}), errc::ok);
+  wire_session moved(role::follower, watcher);
+  ASSERT_EQ(moved.call(check()), errc::ok);
+  ensemble.stall(role::follower, direction::from_leader);
+  ASSERT_EQ(witness.call(wire::remove_request{path}), errc::ok);
+  ASSERT_TRUE(watcher.await_event());
+  EXPECT_EQ(moved.call(wire::exists_request{path}), errc::ok);
+  EXPECT_GE(moved.zxid(), watcher.zxid()) << "the follower would accept a handshake with the zxid of the last reply";
+  moved.send(check());
+  moved.send(wire::exists_request{path});
+  resume();
+  EXPECT_EQ(moved.receive(), errc::ok);
+  EXPECT_EQ(moved.receive(), errc::no_node);
+}
+
+TEST_F(znodes, a_reply_after_a_watch_event_has_the_zxid_of_the_change) {
+  ASSERT_EQ(reader.call(wire::exists_request{path, true}), errc::ok);
+  ASSERT_EQ(witness.call(wire::remove_request{path}), errc::ok);
+  ASSERT_TRUE(reader.await_event());
+  EXPECT_EQ(reader.call(wire::exists_request{unused_path()}), errc::no_node);
+  EXPECT_GE(reader.zxid(), witness.zxid());
+}
+
 TEST_F(znodes, a_restored_watch_reports_a_deletion_and_a_replacement) {
   const auto replaced = unused_path();
   ASSERT_EQ(reader.call(create(replaced)), errc::ok);

@@ -68,6 +68,9 @@ class session_course {
   void on_attempt_alarm();
   void on_request_sent() noexcept { machine_.request_sent(); }
   void on_reply(const transport::reply_info& reply) noexcept;
+  void on_watch_event() noexcept {
+    if (events_ == event_state::covered) events_ = event_state::uncovered;
+  }
   /// Ends the current session, and plans the next one. `cause` is `session_lost` only if a server has said so.
   void end(errc cause, const std::string& detail = {});
   void close();
@@ -89,6 +92,8 @@ class session_course {
   }
   /// Whether the transport has a new session that the client does not use until the chroot exists.
   [[nodiscard]] bool awaits_chroot() const noexcept { return unused_session_.has_value(); }
+  /// Whether the server may lack a change that a watch event of an earlier connection has reported. Calls must wait meanwhile.
+  [[nodiscard]] bool awaits_barrier() const noexcept { return events_ == event_state::awaits_barrier; }
   /// Whether the transport asks for an earlier session, and not for a new one.
   [[nodiscard]] bool names_earlier_session() noexcept { return machine_.earlier() && !machine_.earlier()->probing(); }
   /// What the ticket of the current session consists of.
@@ -107,6 +112,10 @@ class session_course {
   [[nodiscard]] const start_problems& problems() const noexcept { return problems_; }
 
  private:
+  /// A server rejects a client that has seen a later zxid, but only a reply is sure to carry one. A watch event is therefore
+  /// `uncovered` until the next reply. If the connection ends before that, the next one begins with a write barrier.
+  enum class event_state : std::uint8_t { covered, uncovered, awaits_barrier };
+
   [[nodiscard]] bool reopens() const noexcept { return options_.on_session_loss == session_loss::reopen; }
   [[nodiscard]] bool uses_ticket() const noexcept { return options_.resume && info().generation == 1; }
   [[nodiscard]] transport::transport_options transport_for(duration session_timeout) const;
@@ -117,6 +126,7 @@ class session_course {
   void use_connection(transport::session_event event);
   void keep_timeout_of_ticket(transport::session_event& connected, bool is_first);
   void send_credentials();
+  void send_barrier();
   void announce(errc cause);
   void reopen_after(duration pause);
 
@@ -132,6 +142,7 @@ class session_course {
   start_problems problems_;
   duration ticket_timeout_ = duration::max();  ///< See session_identity::timeout.
   std::int64_t last_zxid_ = 0;
+  event_state events_ = event_state::covered;
   bool is_adopted_ = false;
 };
 

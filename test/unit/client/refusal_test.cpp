@@ -1,5 +1,7 @@
 #include <gtest/gtest.h>
 
+#include <atomic>
+
 #include "client/core/access.hpp"
 
 // Requests that a transport does not take: they have not left, so none of them may fail for it, and none be forgotten.
@@ -38,7 +40,7 @@ class reluctant : public transport::transport {
   result<void> set_servers(const std::string&) override { return {}; }
   void close(unique_function<void()> done) override { clock_.post(std::move(done)); }
 
- private:
+ protected:
   void connect() {
     using kind = zkr::transport::session_event::kind;
     told_.on_session_event({.what = kind::connected,
@@ -52,9 +54,11 @@ class reluctant : public transport::transport {
 
   zkr::transport::sink& told_;
   scheduler& clock_;
+  std::uint64_t connection_ = 0;
+
+ private:
   const errc refusal_;
   int left_;
-  std::uint64_t connection_ = 0;
 };
 
 class refusals : public ::testing::TestWithParam<errc> {};
@@ -92,6 +96,39 @@ TEST(early_rejection, is_not_reported_as_a_lost_session) {
                                 scheduler& clock) { return std::make_unique<rejecting>(told, clock); });
   ASSERT_FALSE(connected);
   EXPECT_EQ(connected.error().code(), errc::auth_failed);
+}
+
+/// Like libzookeeper, it accepts a read just as it reconnects. The new server lacks the change of a watch event until it has
+/// answered a transaction.
+class overtaken final : public reluctant {
+ public:
+  overtaken(zkr::transport::sink& told, scheduler& clock) : reluctant(told, clock, errc::ok, 0) {}
+  errc submit(std::uint64_t id, const wire::request& of, zkr::transport::watch_mode watch) override {
+    if (std::holds_alternative<wire::multi_request>(of)) has_caught_up_ = true;
+    if (!std::holds_alternative<wire::get_data_request>(of)) return reluctant::submit(id, of, watch);
+    clock_.post([this, id, is_current = has_caught_up_.load()] {
+      if (connection_ == 1) {
+        told_.on_watch_event({wire::event_type::data_changed, "/a", connection_, clock_.now()});
+        told_.on_session_event({.connection = connection_, .at = clock_.now()});
+        connect();
+      }
+      wire::get_data_reply found;
+      found.data = is_current ? "new" : "old";
+      told_.on_reply(id, errc::ok, found, {connection_, clock_.now(), clock_.now(), 1});
+    });
+    return errc::ok;
+  }
+
+ private:
+  std::atomic<bool> has_caught_up_ = false;
+};
+
+TEST(write_barrier, a_read_that_has_overtaken_it_is_sent_again) {
+  auto connected = client_access::connect({.hosts = "scripted", .default_acl = open_acl()},
+                                          [](const zkr::transport::transport_options&, zkr::transport::sink& told,
+                                             scheduler& clock) { return std::make_unique<overtaken>(told, clock); });
+  ASSERT_TRUE(connected) << connected.error().message();
+  EXPECT_EQ(connected->get("/a").value().data, "new");
 }
 
 INSTANTIATE_TEST_SUITE_P(all, refusals,

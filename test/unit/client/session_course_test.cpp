@@ -78,6 +78,21 @@ TEST(session_course, uses_a_session_only_once_its_chroot_exists) {
   EXPECT_TRUE(at.out.sent[0]->urgent);
 }
 
+TEST(session_course, gives_up_a_session_whose_write_barrier_is_not_committed) {
+  rig at;
+  at.report(kind::connected);
+  at.course.on_watch_event();
+  at.course.on_reply({1, {}, {}, 0});  // The reply to credentials has no zxid.
+  at.report(kind::disconnected);
+  at.report(kind::connected);
+  ASSERT_TRUE(at.course.awaits_barrier());
+  at.out.answer(errc::not_read_only);
+  EXPECT_EQ(at.out.take_steps(), "close calls_fail announce ");
+  EXPECT_FALSE(at.course.awaits_barrier());
+  at.out.run_posted();
+  EXPECT_EQ(at.out.reported, std::vector{errc::not_read_only});
+}
+
 TEST(session_listeners, an_owner_lives_until_its_listener_has_received_closed) {
   struct listener final : session_listener {
     explicit listener(std::vector<session_state>& into) : seen(into) {}

@@ -331,7 +331,7 @@ class producer_machine final : public line_machine {
     send_write(remove_node{place_}, late_copy::use_new_name(place_), [this](settled<no_data> removed) {
       if (removed || removed.is(errc::no_node)) return read_answer();
       discard(place_);
-      give_up_offer(removed.error().code());
+      give_up_offer(removed.error());
     });
   }
 
@@ -340,10 +340,14 @@ class producer_machine final : public line_machine {
     busy_ = true;
     confirm_deletion(place_);
     ask(read_node{.path = marker_path_, .is_small = true}, [this](settled<node> found) {
+      if (!found && !found.is(errc::no_node)) return give_up_offer(found.error());
       const auto posted = version_after(marker_->version);
       const auto first_id =
           found && found->stat.version == version_after(posted) ? parse_number(found->data) : std::nullopt;
-      if (!first_id && (!found || found->stat.version != posted)) return give_up_offer(errc::connection_loss);
+      if (!first_id && (!found || found->stat.version != posted)) {
+        return give_up_offer(own_error(
+            errc::connection_loss, "another client has changed or deleted the znodes that show the result of the put"));
+      }
       forget_place();
       marker_ = found->stat;
       if (!first_id) return append_instead();
@@ -355,10 +359,10 @@ class producer_machine final : public line_machine {
   }
 
   /// Without the marker, the offer cannot be served any more.
-  void give_up_offer(errc code) {
+  void give_up_offer(const error& why) {
     forget_place();
     drop_marker();
-    answer_batch(own_error(code, "another client has changed or deleted the znodes that show the result of the put"));
+    answer_batch(why);
   }
 
   void read_offers() {

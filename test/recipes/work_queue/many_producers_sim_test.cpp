@@ -237,6 +237,42 @@ TEST(many_producers, each_put_is_stored_once_whatever_is_lost) {
   }
 }
 
+TEST(many_producers, each_put_is_stored_once_if_its_producer_moves_to_a_lagging_follower) {
+  for (int run = 0; run < 24; ++run) {
+    SCOPED_TRACE(run);
+    producers at({.servers = 3});
+    const auto all = at.add_many(8);
+    for (auto* const one : all) one->process.refuse(0, true);
+    for (auto* const one : all) at.world.drop_connections(one->process);
+    at.world.run_for(1s);
+    for (auto* const one : all) at.stream(*one, 8);
+    at.world.run_for(30 * round_trip);
+    at.world.lag_server(0, 4 * round_trip);
+    at.world.run_for(10 * round_trip + run * round_trip / 2);
+    for (auto* const one : all) {
+      for (std::size_t server = 0; server < 3; ++server) one->process.refuse(server, server != 0);
+      at.world.drop_connections(one->process);
+    }
+    at.finish();
+    EXPECT_EQ(at.stored.size(), 64U);
+    EXPECT_EQ(at.below("tasks").size(), 72U);
+  }
+}
+
+TEST(many_producers, a_put_that_cannot_read_its_answer_reports_the_cause) {
+  const login_options login{"ann", "secret"};
+  producers at({.users = {login}});
+  auto& one = *at.add_many(1, {.path = "/q"}, {.login = login, .default_acl = open_acl()}).front();
+  at.pause_in_line(one);
+  at.commit(transaction().remove(at.below("offers").at(1)));
+  at.world.lose_next_request(one.process);
+  at.world.fail_logins(one.process, login_failure::rejected);
+  one.process.resume();
+  at.finish();
+  ASSERT_EQ(at.errors.size(), 1U);
+  EXPECT_EQ(std::pair(at.errors[0].code(), at.errors[0].outcome()), std::pair(errc::auth_failed, outcome::unknown));
+}
+
 TEST(many_producers, the_late_copy_of_an_offer_is_not_applied) {
   producers at(patient_ensemble_with_observer());
   auto& one = *at.add_many(1).front();

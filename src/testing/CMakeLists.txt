@@ -9,6 +9,7 @@ target_sources(
     exploration/meeting_faults.cpp
     exploration/network/connection_faults.cpp
     exploration/network/follower_stalls.cpp
+    exploration/network/lagging_crowd.cpp
     exploration/network/resumed_sessions.cpp
     exploration/network/stall_schedule.cpp
     exploration/operator.cpp

@@ -1,6 +1,8 @@
 #include <gtest/gtest.h>
 
 #include "sim/subjects/subjects.hpp"
+#include "testing/exploration/network/disturbances.hpp"
+#include "testing/exploration/network/lagging_crowd.hpp"
 
 // Explorations with rare events: the recipes survive them, and the checks that remain still find faults.
 namespace zkr::testing::rare_events_test {
@@ -22,8 +24,30 @@ TEST_P(rare_events_of, every_kind_is_survived) {
   EXPECT_GT(runs, 0U);
 }
 
+TEST_P(rare_events_of, a_crowd_on_lagging_followers_is_survived) {
+  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+    const auto run = play(GetParam(), with_lagging_crowd(draw_schedule(seed)));
+    ASSERT_FALSE(run.violated) << timeline(run);
+    EXPECT_GE(run.done[static_cast<std::size_t>(step_kind::lag_server)], 3U);
+  }
+}
+
 INSTANTIATE_TEST_SUITE_P(each_recipe, rare_events_of, ::testing::ValuesIn(own_subjects()),
                          [](const auto& of) { return of.param.name; });
+
+TEST(slow_handshakes, explain_a_later_loss_only_of_a_new_grant_on_a_server_that_closes_connections) {
+  const auto explains = [](server_compatibility profile, duration delay, duration granted) {
+    exploration_schedule schedule;
+    schedule.world.compatibility = profile;
+    disturbances faults(schedule);
+    faults.add({.at = 1s, .kind = step_kind::slow_handshakes, .span = 20s, .offset = delay}, 0);
+    return faults.explain_early_loss(0, granted, 10s, 11s);
+  };
+  EXPECT_TRUE(explains(server_compatibility::apache_3_5, 500ms, 9s));
+  EXPECT_FALSE(explains(server_compatibility::apache_3_8, 500ms, 9s));
+  EXPECT_FALSE(explains(server_compatibility::apache_3_5, 200ms, 9s));
+  EXPECT_FALSE(explains(server_compatibility::apache_3_5, 500ms, 7s));
+}
 
 // Each of these seeds needs a safeguard that random runs reach about once in 10,000 seeds.
 TEST(random_rare_events, the_rarest_sequences_are_survived) {

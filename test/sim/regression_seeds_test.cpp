@@ -110,5 +110,17 @@ TEST(regression_seeds, a_late_handoff_request_is_deleted_beside_a_lost_one) {
                     draw_long_schedule);
 }
 
+/// A producer cannot read the answer to its offer, because its login is rejected.
+TEST(regression_seeds, a_put_names_a_rejected_login) {
+  expect_seeds_pass("work_queue", {940000138}, {.rare_events = work_queue_subject().rare_events});
+}
+
+/// ZooKeeper 3.5 closes the connection at a new leader's first `multiRead`, and the handshake is slower than a new grant allows.
+TEST(regression_seeds, a_slow_handshake_after_a_request_that_the_server_lacks_may_cost_a_new_lease) {
+  expect_seeds_pass(
+      "leader_election_ranked", {1960001951},
+      {.operated = true, .rare_events = {step_kind::slow_handshakes, step_kind::dns_outage, step_kind::move_server}});
+}
+
 }  // namespace
 }  // namespace zkr::testing

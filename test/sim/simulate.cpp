@@ -13,6 +13,7 @@
 
 #include "client/lease/lease.hpp"
 #include "sim/subjects/subjects.hpp"
+#include "testing/exploration/network/lagging_crowd.hpp"
 #include "testing/exploration/network/resumed_sessions.hpp"
 #include "testing/exploration/schedule.hpp"
 
@@ -64,6 +65,7 @@ constexpr bool has_real_network(std::uint64_t seed) noexcept { return seed > 10'
 constexpr bool has_connection_faults(std::uint64_t seed) noexcept { return seed > 10'000 && seed % 7 == 5; }
 constexpr bool has_resumed_sessions(std::uint64_t seed) noexcept { return seed > 10'000 && seed % 7 == 6; }
 constexpr bool has_late_writes(std::uint64_t seed) noexcept { return seed > 10'000 && seed % 7 == 1; }
+constexpr bool has_lagging_crowd(std::uint64_t seed) noexcept { return seed > 10'000 && seed % 7 == 4; }
 constexpr bool has_long_timeout(std::uint64_t seed) noexcept { return seed > 10'000 && seed % 5 == 2; }
 
 std::vector<step_kind> events_for(const exploration_subject& recipe, std::uint64_t seed, std::string_view wanted) {
@@ -85,10 +87,12 @@ exploration_schedule schedule_for(const exploration_subject& recipe, std::uint64
   limits.rare_events = events_for(recipe, seed, what.events);
   limits.compatibility = profile;
   limits.operated = recipe.name.ends_with(operated_suffix);
+  const auto drawn = has_long_timeout(seed) ? draw_long_schedule(seed, limits) : draw_schedule(seed, limits);
+  if (what.events == "crowd" || (what.events.empty() && has_lagging_crowd(seed)))
+    return with_lagging_crowd(drawn, limits);
   // Resumed sessions would stretch a long timeout to minutes, but the referee's limit for `zkr break` is fixed.
-  if (has_long_timeout(seed)) return draw_long_schedule(seed, limits);
-  const auto drawn = draw_schedule(seed, limits);
-  const bool resumes = has_resumed_sessions(seed) && what.events.empty() && limits.servers != 1;
+  const bool resumes =
+      has_resumed_sessions(seed) && !has_long_timeout(seed) && what.events.empty() && limits.servers != 1;
   return resumes ? with_resumed_sessions(drawn) : drawn;
 }
 
@@ -337,12 +341,12 @@ int run(int argc, char** argv) {
   app.add_option("--compat", profile,
                  "Server profile in every run, or all to run each seed on every profile (default: chosen by the seed)")
       ->check(CLI::IsMember(profiles));
-  std::vector<std::string> events{"all", "none", "connecting", "late"};
+  std::vector<std::string> events{"all", "none", "connecting", "late", "crowd"};
   for (const auto one : all_rare_events()) events.emplace_back(to_string(one));
   app.add_option("--events", what.events,
                  "Rare events in every run: all that the recipe asks for, none, those that hinder connecting, those "
-                 "that make writes late, or this one kind (default: all, in the seeds above 10000 that are multiples "
-                 "of 7, and those of the network one, three and five seeds later)")
+                 "that make writes late, a crowd on lagging followers, or this one kind (default: all, in the seeds "
+                 "above 10000 that are multiples of 7, and those of the network in the seeds between them)")
       ->check(CLI::IsMember(events));
   app.add_option("--threads", what.threads, "Number of threads (default: 2)")->check(CLI::Range(1, 1024));
   app.add_option("--failures", what.failures, "Stop after this many failures (default: 20)")

@@ -18,13 +18,15 @@ class participant::listener final : public zkr::observer {
     if (of_.session_ != session_state::closed) of_.into_.transitions.add(in_words(of_.session_, session));
     of_.session_ = session.state;
     of_.into_.note(history_entry::kind::session, of_.number_, static_cast<std::int64_t>(session.state));
+    if (session.state == session_state::suspended) disconnected_at_ = of_.into_.elapsed();
     if (session.state == session_state::lost) of_.demand_cause("session");
   }
   void on_machine_step(const recipes::machine_step& step) override {
     of_.into_.transitions.add(in_words(step));
     const auto* const ended = std::get_if<recipes::grant_ended>(&step.what);
     if (ended == nullptr || ended->why.detail() != detail::lease_keeper::lapsed_message) return;
-    if (!of_.into_.faults.explain_early_loss(of_.number_, holds_since_, of_.into_.elapsed())) of_.demand_cause("lease");
+    if (!of_.into_.faults.explain_early_loss(of_.number_, holds_since_, disconnected_at_, of_.into_.elapsed()))
+      of_.demand_cause("lease");
   }
   void on_grant(std::string_view /*path*/, std::int64_t /*fencing_token*/, bool given) override {
     if (given && grants_ == 0) holds_since_ = of_.into_.elapsed();
@@ -35,6 +37,7 @@ class participant::listener final : public zkr::observer {
   participant& of_;
   int grants_ = 0;
   duration holds_since_{};
+  duration disconnected_at_{};
 };
 
 participant::participant(const exploration_schedule& schedule, simulation& world, recorder& into, std::size_t number)

@@ -37,6 +37,7 @@ class work_queue_work final : public exploration_work {
         where_(in.where),
         in_peace_(is_peaceful(in)),
         may_be_half_deleted_(has_step(in, step_kind::delete_tree) && has_step(in, step_kind::restore)) {
+    if (in.contenders > 4) options_.capacity *= in.contenders;  // Producers form a line only if the queue has room.
     options_.retry_delay = std::chrono::milliseconds(100 * static_cast<int>(random_.below(3)));
     if (random_.below(4) == 0) options_.task_time_limit = std::chrono::seconds(2);
     has_broken_worker_ = random_.below(3) == 0;

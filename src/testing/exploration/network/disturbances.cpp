@@ -18,12 +18,17 @@ bool disturbances::explain_loss(std::size_t whom, duration now) const {
   return !settings_allow_lease(whom) || outage_since(whom, now - 2 * timeout, timeout / 20) > timeout / 10;
 }
 
-bool disturbances::explain_early_loss(std::size_t whom, duration granted, duration now) const {
+bool disturbances::explain_early_loss(std::size_t whom, duration granted, duration disconnected, duration now) const {
   const auto timeout = schedule_.session_timeout;
+  const auto is_early = [&](duration met) { return met < granted + timeout / 2 && now < met + timeout; };
+  // ZooKeeper 3.5 closes the connection at the first request of a newer type, so a slow handshake can come without a step.
+  const bool hangs_up = schedule_.world.compatibility == server_compatibility::apache_3_5;
   return std::any_of(faults_.begin(), faults_.end(), [&](const step& one) {
     auto delay = one.kind == step_kind::slow_handshakes ? one.offset : duration::zero();
     if (one.kind == step_kind::cut || one.kind == step_kind::pause) delay = one.span;
-    return one.whom == whom && delay > timeout / 20 && one.at < granted + timeout / 2 && now < one.at + timeout;
+    const bool meets_hang_up = hangs_up && one.kind == step_kind::slow_handshakes && disconnected >= one.at &&
+                               disconnected < one.at + one.span;
+    return one.whom == whom && delay > timeout / 20 && (is_early(one.at) || (meets_hang_up && is_early(disconnected)));
   });
 }
 

@@ -7,7 +7,7 @@ class Workload(NamedTuple):
     """`name` is a workload of the programs, and the form of its callers.
 
     `requests` is the most that a unit may cost at the usual size, with room for races. `commands` are run with zkr after the program
-    has finished, and only the last one is counted. The peers are C for Curator and k for kazoo.
+    has finished, and only the last one is counted. With `at_once`, `size` processes run it. The peers are C for Curator and k for kazoo.
     """
     name: str
     usual: int
@@ -16,6 +16,7 @@ class Workload(NamedTuple):
     requests: float | None = None
     peers: str = ""
     commands: tuple[str, ...] = ()
+    at_once: bool = False
 
     @property
     def title(self) -> str:
@@ -42,6 +43,7 @@ WORKLOADS = (
     Workload("mutex callbacks", 10, "contenders", "turn", 8),
     Workload("mutex coroutines", 10, "contenders", "turn", 8),
     Workload("held-mutexes callbacks", 100, "locks", "lock", 9),
+    Workload("reserve-waiters clients", 20, "waiting calls", "call and second"),
     Workload("readers clients", 30, "readers behind a writer", "reader", 6, "Ck"),
     Workload("free-permits clients", 10, "permits", "permit", peers="Ck"),
     Workload("free-permits threads", 10, "permits", "permit"),
@@ -81,6 +83,9 @@ WORKLOADS = (
     Workload("paused-producer clients", 20, "producers", "put"),
     Workload("workers clients", 16, "workers", "task", peers="Ck"),
     Workload("burst clients", 10, "idle workers", "task", peers="Ck"),
+    Workload("held-tasks clients", 12, "workers", "task"),
+    Workload("single-tasks clients", 20, "idle workers", "task"),
+    Workload("backlog threads", 4, "processes", "task", commands=("queue work /queue --until-empty -- sleep 0.02",), at_once=True),
     Workload("read-tree threads", 10_000, "znodes", "znode"),
     Workload("remove-tree threads", 10_000, "znodes", "znode"),
     Workload("tree-cache threads", 10_000, "znodes", "znode", 0.05, "Ck"),
@@ -128,6 +133,10 @@ TARGETS = (
     Target("workers clients", 16, "round trips each", 0.5, "16 workers"),
     Target("workers clients", 64, "round trips each", 0.16, "64 workers"),
     Target("burst clients", 100, "round trips", 12, "100 tasks reach 100 idle workers"),
+    Target("held-tasks clients", 12, "bytes each", 5000),
+    Target("single-tasks clients", 200, "bytes each", 20_000),
+    Target("zkr queue work /queue --until-empty -- sleep 0.02", 40, "requests each", 15),
+    Target("reserve-waiters clients", 200, "bytes each", 300),
     Target("zkr overview /locks", 1000, "round trips", 100),
     Target("zkr queue retry --all /queue", 1000, "round trips", 30),
     Target("zkr queue discard --all /queue", 1000, "round trips", 30),

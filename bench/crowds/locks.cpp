@@ -38,6 +38,18 @@ void mutex_waiters(crowd& run) {
   run.finish(run.size);
 }
 
+/// The calls have different IDs, and wait behind a reservation.
+void reserve_waiters(crowd& run) {
+  constexpr int seconds = 3;
+  const auto lock = run.objects<mutex>(mutex_options{.path = "/lock"});
+  (void)mutex(run.direct, {.path = "/lock"}).reserve("first", 1h).value();
+  run.launch_threads([&](int i) { run.check(lock(i).reserve(std::to_string(i), 1h)); });
+  run.until_children("/lock", 3 * run.size + 1);
+  run.start();
+  std::this_thread::sleep_for(std::chrono::seconds(seconds));
+  run.finish(seconds * run.size);
+}
+
 void held_mutexes(crowd& run) {
   auto& far = run.connect();
   std::deque<mutex> locks;
@@ -188,6 +200,7 @@ void observed_election(crowd& run) {
 workloads lock_workloads() {
   return {{"mutex", mutex_turns},
           {"mutex-waiters", mutex_waiters},
+          {"reserve-waiters", reserve_waiters},
           {"held-mutexes", held_mutexes},
           {"readers", readers_behind_writer},
           {"free-permits", free_permits},

@@ -9,7 +9,7 @@ namespace {
 
 using steady = std::chrono::steady_clock;
 
-const work_queue_options queue_options{.path = "/queue"};
+const work_queue_options queue_options{.path = "/queue", .capacity = 20'000};
 
 void put_directly(crowd& run, int tasks) {
   (void)work_queue(run.direct, queue_options).put_many(std::vector(static_cast<std::size_t>(tasks), payload)).value();
@@ -83,6 +83,46 @@ void feed_workers(crowd& run, int tasks, steady::duration work) {
   run.finish(begun);
 }
 
+/// Like a backlog for idle workers, while another worker holds 10,000 tasks.
+void beside_held_tasks(crowd& run) {
+  constexpr std::size_t count = 10'000;
+  work_queue holder(run.direct, queue_options);
+  for (std::size_t put = 0; put < count; put += work_queue::max_put_batch) put_directly(run, work_queue::max_put_batch);
+  std::vector<std::vector<claimed_task>> held;
+  for (std::size_t taken = 0; taken < count; taken += held.back().size()) {
+    held.push_back(holder.take_many(work_queue::max_take_batch).value());
+  }
+  feed_workers(run, 300, 20ms);
+}
+
+/// Each task is put when all workers are idle. The first few find a line that has never moved.
+void single_tasks(crowd& run) {
+  constexpr int first_tasks = 2;
+  constexpr int tasks = 30;
+  const auto queue = run.objects<work_queue>(queue_options);
+  std::atomic<int> begun = 0;
+  run.launch_threads([&](int i) {
+    run.check(queue(i).run([&](claimed_task&) {
+      ++begun;
+      return work_outcome::done;
+    }));
+  });
+  run.until_children("/queue/idle", run.size);
+  for (int put = 0; put < first_tasks + tasks; ++put) {
+    if (put == first_tasks) run.start();
+    put_directly(run, 1);
+    run.until([&] { return begun > put; });
+    run.until_children("/queue/idle", run.size);
+  }
+  run.finish(tasks);
+}
+
+/// Puts tasks for `size` processes of the tool.
+void backlog(crowd& run) {
+  put_directly(run, 10 * run.size);
+  run.finish(10 * run.size);
+}
+
 void dead_letters(crowd& run) {
   put_directly(run, run.size);
   work_queue queue(run.direct, queue_options);
@@ -97,6 +137,9 @@ workloads queue_workloads() {
           {"paused-producer", paused_producer},
           {"workers", [](crowd& run) { feed_workers(run, std::clamp(25 * run.size, 100, 1000), 20ms); }},
           {"burst", [](crowd& run) { feed_workers(run, run.size, 1h); }},
+          {"held-tasks", beside_held_tasks},
+          {"single-tasks", single_tasks},
+          {"backlog", backlog},
           {"dead-letters", dead_letters}};
 }
 

@@ -2,9 +2,18 @@
 
 #include <algorithm>
 
+#include "recipes/common/queue/lock_markers.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::recipes {
+namespace {
+
+/// The fourth group of a UUID whose fifth group begins with digits of the reservation's key.
+constexpr std::string_view keyed_group = "e1d0-";
+constexpr std::size_t keyed_group_at = zkr::detail::uuid_layout::flags.at;
+constexpr duration unreadable_call_pause = std::chrono::seconds(10);
+
+}  // namespace
 
 reserve_machine::reserve_machine(queue_settings queue, duration idle_limit) : queue_machine(std::move(queue)) {
   name_.key = reservation_key(settings().id);
@@ -27,14 +36,28 @@ void reserve_machine::join(std::string stem) {
       [this, stem](settled<committed> made) { on_joined(stem, made); }, [this, stems] { on_join_lost(stems); });
 }
 
-void reserve_machine::list_later() {
-  const auto again = [this] {
-    lists_later_ = is_behind_a_call_;
-    if (!lists_later_) return;
+/// The UUID shows a part of our key, so that later calls with other IDs need not watch us.
+std::string reserve_machine::own_uuid() const {
+  auto made = uuid();
+  if (made.size() == zkr::detail::uuid_layout::length) made.replace(keyed_group_at, key_digits().size(), key_digits());
+  return made;
+}
+
+std::string reserve_machine::key_digits() const { return std::string(keyed_group) + name_.key.substr(0, 6); }
+
+/// A call with our ID may get the reservation far ahead of us. Its conversion deletes its pads.
+void reserve_machine::watch_call(const std::string& pad) {
+  if (std::exchange(watched_call_, pad) == pad) return;
+  const auto moved = [this, pad] {
+    if (pad != watched_call_) return;
+    watched_call_.clear();
     list_if_waiting();
-    list_later();
   };
-  after(pause_, again, lasting::session);
+  const auto on_read = [this, moved](settled<node> found) {
+    if (found.is(errc::no_node)) return moved();
+    if (!found) after(unreadable_call_pause, moved, lasting::session);
+  };
+  ask_lasting(read_node{pad, true}, on_read, moved);
 }
 
 void reserve_machine::on_joined(const std::string& stem, settled<committed> made) {
@@ -77,10 +100,13 @@ void reserve_machine::find_position(const std::vector<contender>& queue) {
   if (first && first->key == name_.key) return adopt(join_path(path(), queue.front().name), first->token);
   // Our own pads follow our znode, so any earlier pad is another call's.
   const auto is_own = [this](const contender& one) { return own_ && one.name == node_name(own_->path); };
-  is_behind_a_call_ = std::any_of(queue.begin(), std::ranges::find_if(queue, is_own),
-                                  [this](const contender& one) { return is_pad(join_path(path(), one.name)); });
-  pause_ = std::max(least_pause, pause_per_contender * std::ssize(queue));
-  if (is_behind_a_call_ && !std::exchange(lists_later_, true)) list_later();
+  const auto own = std::ranges::find_if(queue, is_own);
+  const auto call = std::find_if(queue.begin(), own, [this, digits = key_digits()](const contender& one) {
+    if (!is_pad(join_path(path(), one.name))) return false;
+    const auto groups = std::string_view(one.name).substr(std::string_view("_c_").size() + keyed_group_at);
+    return groups.starts_with(digits) || !groups.starts_with(keyed_group);  // Release 0.7.0 shows no key.
+  });
+  call == own ? watched_call_.clear() : watch_call(join_path(path(), call->name));
   queue_machine::find_position(queue);
 }
 
@@ -140,7 +166,7 @@ void reserve_machine::on_cancel() {
 }
 
 void reserve_machine::on_session_over() {
-  lists_later_ = false;
+  watched_call_.clear();
   queue_machine::on_session_over();
 }
 

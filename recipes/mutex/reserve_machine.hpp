@@ -14,15 +14,12 @@ class reserve_machine final : public queue_machine {
  public:
   /// The result of a success. Its `number` is the fencing token.
   static constexpr int emit_reserved = emit_taken + 1;
-  /// A waiter behind another call lists the queue repeatedly, because that call may have its ID, and may get the
-  /// reservation far ahead of it. The pause grows with the queue, so that the traffic does not grow with its square.
-  static constexpr duration least_pause = std::chrono::milliseconds(500);
-  static constexpr duration pause_per_contender = std::chrono::milliseconds(20);
 
   /// @param queue  Its `id` is that of the reservation.
   reserve_machine(queue_settings queue, duration idle_limit);
 
  private:
+  [[nodiscard]] std::string own_uuid() const override;
   void join(std::string stem) override;
   void find_position(const std::vector<contender>& queue) override;
   void on_turn() override;
@@ -30,7 +27,8 @@ class reserve_machine final : public queue_machine {
   void on_cancel() override;
   void on_session_over() override;
 
-  void list_later();
+  [[nodiscard]] std::string key_digits() const;
+  void watch_call(const std::string& pad);
   void on_joined(const std::string& stem, settled<committed> made);
   void on_join_lost(const std::vector<std::string>& stems);
   void on_own_stat(settled<stat_t> own);
@@ -40,9 +38,7 @@ class reserve_machine final : public queue_machine {
 
   reservation_name name_;
   std::vector<std::string> pads_;
-  duration pause_ = least_pause;
-  bool is_behind_a_call_ = false;
-  bool lists_later_ = false;
+  std::string watched_call_;  // A pad of the earliest call that may have our ID.
   bool needs_parents_ = false;
 };
 

@@ -2,8 +2,10 @@ target_sources(
   zkrecipes
   PRIVATE
     assignments.cpp
+    claim_delivery.cpp
     claimed_task.cpp
     failure_record.cpp
+    head_claims.cpp
     inspection.cpp
     layout.cpp
     line_machine.cpp
@@ -11,11 +13,14 @@ target_sources(
     producer_machine.cpp
     queue_service.cpp
     quota.cpp
+    recall_machine.cpp
     shared_finish.cpp
     sweeper_machine.cpp
     task_machine.cpp
     work_queue.cpp
-    worker_machine.cpp)
+    worker_line.cpp
+    worker_machine.cpp
+    worker_registration.cpp)
 
 zkr_public_headers(
   zkrecipes

@@ -1,6 +1,7 @@
 #include "recipes/work_queue/assignments.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace zkr::recipes::tasks {
 namespace {
@@ -9,12 +10,22 @@ constexpr std::size_t sequence_digits = 10;
 constexpr std::size_t most_tasks_in_a_round = 1000;
 
 /// Takes the next task from the head. Only a worker itself knows whether it should take a last attempt, so that ends the round.
-std::optional<entry> next_assignable(head& first, std::int64_t end, std::int32_t max_attempts) {
+std::optional<entry> next_assignable(head& first, std::int64_t end, const work_queue_options& options) {
   if (first.retries.empty()) return first.next < end ? std::optional(entry{first.next++, 0}) : std::nullopt;
   const auto retry = first.retries.front();
-  if (retry.attempts != 0 && retry.attempts + 1 >= max_attempts) return std::nullopt;
+  if (needs_last_attempt(retry, options)) return std::nullopt;
   first.retries.erase(first.retries.begin());
   return retry;
+}
+
+/// A note begins with the sequence number of its worker's znode, and a dot.
+std::string note_owner(std::string_view worker) { return std::to_string(numbers_in(worker).back()) + '.'; }
+
+/// Removes the first note, and returns it with the space that ends it.
+std::string_view take_note(std::string_view& notes) {
+  const auto note = notes.substr(0, std::min(notes.find(' '), notes.size() - 1) + 1);
+  notes.remove_prefix(note.size());
+  return note;
 }
 
 }  // namespace
@@ -47,7 +58,7 @@ std::vector<assignment> assign_tasks(const queue_setup& setup, const std::vector
     if (i == position || !place) continue;
     assignment one{setup.at.idle + '/' + line[i], setup.at.workers + '/' + place->worker, {}};
     for (; one.tasks.size() < place->wanted && count < most; ++count) {
-      const auto task = next_assignable(first, end, setup.options.max_attempts);
+      const auto task = next_assignable(first, end, setup.options);
       if (!task) break;
       one.tasks.push_back({*task, std::string(worker_key(place->worker)), place->serial});
     }
@@ -65,6 +76,40 @@ void add_assignments(transaction& writes, const queue_setup& setup, const std::v
     for (const auto& task : one->tasks)
       writes.create(setup.at.taken + '/' + task.text(), {}, {.acl = setup.options.acl});
   }
+}
+
+std::string add_notes(const std::vector<assignment>& round, std::string_view earlier) {
+  constexpr std::size_t most_earlier_bytes = 2048;
+  std::string notes;
+  std::set<std::string, std::less<>> owners;
+  for (const auto& one : round) {
+    notes += *owners.insert(note_owner(one.worker)).first + std::to_string(one.tasks.front().serial);
+    for (auto run = one.tasks.begin(), next = run; run != one.tasks.end(); run = next) {
+      const auto [id, attempts] = run->task;
+      while (next != one.tasks.end() && next->task == entry{id + (next - run), attempts}) ++next;
+      notes += ',' + std::to_string(id) + ':' + std::to_string(attempts) + ':' + std::to_string(next - run);
+    }
+    notes += ' ';
+  }
+  for (const auto most = notes.size() + most_earlier_bytes; !earlier.empty();) {
+    const auto note = take_note(earlier);
+    if (notes.size() + note.size() <= most && !owners.contains(note.substr(0, note.find('.') + 1))) notes += note;
+  }
+  return notes;
+}
+
+std::vector<claim_name> find_note(std::string_view notes, std::string_view worker, std::uint64_t serial) {
+  std::vector<claim_name> tasks;
+  for (const auto start = note_owner(worker) + std::to_string(serial) + ','; !notes.empty() && tasks.empty();) {
+    const auto note = take_note(notes);
+    const auto runs = numbers_in(note.starts_with(start) ? note.substr(start.size()) : "");
+    for (std::size_t i = 0; i + 2 < runs.size(); i += 3) {
+      const auto attempts = static_cast<std::int32_t>(std::min<std::int64_t>(runs[i + 1], INT32_MAX - 1));
+      for (auto id = runs[i]; id < runs[i] + runs[i + 2] && tasks.size() < work_queue::max_take_batch; ++id)
+        tasks.push_back({{id, attempts}, std::string(worker_key(worker)), serial});
+    }
+  }
+  return tasks;
 }
 
 }  // namespace zkr::recipes::tasks

@@ -43,4 +43,13 @@ struct assignment {
 /// Adds the writes that create the assignments and delete their places.
 void add_assignments(transaction& writes, const queue_setup& setup, const std::vector<assignment>& all);
 
+// A listing of `taken` grows with the tasks that all workers hold. If they hold many, the data of `workers` therefore has a *note*
+// of each worker's latest assignments. A note is only a hint: an accept fails if it is wrong, and a worker without one lists `taken`.
+
+[[nodiscard]] inline bool needs_notes(std::size_t taken_count) { return taken_count > 100; }
+/// Returns the notes of a round, followed by as many of the other workers' `earlier` notes as fit.
+[[nodiscard]] std::string add_notes(const std::vector<assignment>& round, std::string_view earlier);
+/// Returns the assignments of a place, if they have a note. @param worker The name of the owner's znode.
+[[nodiscard]] std::vector<claim_name> find_note(std::string_view notes, std::string_view worker, std::uint64_t serial);
+
 }  // namespace zkr::recipes::tasks

@@ -47,6 +47,8 @@ struct tail {
 struct entry {
   std::int64_t id = 0;
   std::int32_t attempts = 0;
+
+  friend bool operator==(const entry&, const entry&) = default;
 };
 
 /// The data of `taken`.
@@ -107,6 +109,10 @@ struct failure {
 
 /// Returns the delay after this many failed attempts.
 [[nodiscard]] duration delay_after(std::int32_t attempts, const work_queue_options& options);
+/// Returns true if a task has failed before, and has one attempt left.
+[[nodiscard]] inline bool needs_last_attempt(const entry& retry, const work_queue_options& options) {
+  return retry.attempts != 0 && retry.attempts + 1 >= options.max_attempts;
+}
 /// Returns true if the task becomes a dead letter. `task` includes the attempt that has ended.
 [[nodiscard]] bool is_final(const entry& task, const failure& why, const work_queue_options& options);
 /// Returns the creation of the znode in `later` or `dead` that takes the place of a claim.

@@ -6,20 +6,10 @@
 #include "zkrecipes/path.hpp"
 
 namespace zkr::recipes::tasks {
-namespace {
-
-/// The wait grows with the position, so that only one member of a stalled line takes over.
-duration patience_at(std::size_t position) {
-  constexpr std::size_t last_counted = 225;
-  return std::chrono::milliseconds(500 + 20 * std::min(position, last_counted));
-}
-
-}  // namespace
 
 // The write is not retried. A second place with this prefix could be served without its owner noticing.
 void line_machine::join_line(new_place place, const std::function<void(const error&)>& on_rejected) {
   busy_ = is_joining_ = true;
-  is_patient_ = place.is_patient;
   place_ = std::move(place.prefix);
   place.guard.create(place_, std::move(place.data), mode(create_mode::ephemeral_sequential));
   const auto on_written = [this, on_rejected](settled<committed> results) {
@@ -67,23 +57,35 @@ void line_machine::await_turn() {
   const auto ahead = join_path(parent_path(place_), line_[position_ - 1]);
   if (std::exchange(predecessor_, ahead) == ahead) return;
   const auto is_current = [this, ahead, own = place_] { return own == place_ && ahead == predecessor_; };
-  const auto moved = [this, is_current] {
+  const auto moved = [this, is_current](watch_event_type what) {
     if (!is_current() || turn_ == turn::gone) return;
     predecessor_.clear();
-    list_line();
+    what == watch_event_type::data_changed ? on_predecessor_written() : list_line();
   };
   const auto on_read = [this, is_current, moved](settled<node> found) {
-    if (found.is(errc::no_node)) return moved();
+    if (found.is(errc::no_node)) return moved(watch_event_type::removed);
     if (!found && is_current()) change_turn(turn::first);
   };
   ask(read_node{ahead, true}, on_read, moved);
+  be_patient(patience());
+}
+
+// The wait grows with the position, so that only one member of a stalled line takes over.
+duration line_machine::patience() const {
+  constexpr std::size_t last_counted = 225;
+  return least_patience + std::chrono::milliseconds(20 * std::min(position_, last_counted));
+}
+
+void line_machine::be_patient(duration time) {
   stop(timer_);
-  if (is_patient_) return;
-  timer_ = after(patience_at(position_), [this] {
-    if (turn_ != turn::waiting) return;
-    list_line();  // Others have joined meanwhile.
-    change_turn(turn::late);
+  timer_ = after(time, [this] {
+    if (turn_ == turn::waiting) on_patience_over();
   });
+}
+
+void line_machine::on_patience_over() {
+  list_line();  // Others have joined meanwhile.
+  change_turn(turn::late);
 }
 
 // A transaction deletes places from back to front. This watch therefore fires before that of the predecessor, which saves a listing.

@@ -28,7 +28,6 @@ class line_machine : public serving_machine {
     transaction guard;  ///< Expects `version` of `own_znode`.
     std::string own_znode;
     std::int32_t version = 0;
-    bool is_patient = false;  ///< If true, the turn never becomes `late`.
   };
 
   /// A step that ends when the line has been listed, or that calls `on_rejected`.
@@ -43,6 +42,17 @@ class line_machine : public serving_machine {
   /// other reads, whose request it then shares.
   void confirm_deletion(const std::string& place);
 
+  static constexpr duration least_patience = std::chrono::milliseconds(500);
+  /// How long the machine waits behind a new predecessor before on_patience_over() is called.
+  [[nodiscard]] virtual duration patience() const;
+  /// Restarts that wait.
+  void be_patient(duration time);
+  /// By default, the turn becomes `late`.
+  virtual void on_patience_over();
+  /// Called if the predecessor's data was written. By default, the line is listed again.
+  virtual void on_predecessor_written() { list_line(); }
+  void change_turn(turn next);
+
   std::string place_;  ///< Empty outside the line.
   turn turn_ = turn::waiting;
   std::vector<std::string> line_;  ///< The names of the places as last listed, the first one first.
@@ -52,13 +62,11 @@ class line_machine : public serving_machine {
   [[nodiscard]] on_answer<list_children> next_listing();
   void on_line(settled<child_list> found);
   void await_turn();
-  void change_turn(turn next);
 
   std::string predecessor_;     // The place that is watched.
   std::uint64_t listings_ = 0;  // Only the latest listing counts.
   tag timer_ = 0;
   bool is_joining_ = false;
-  bool is_patient_ = false;
   bool watches_place_ = false;
 };
 

@@ -2,18 +2,20 @@
  *
  * Each worker makes one take. It may claim alone at any time, as earlier releases do, or join the line. It may serve the line or
  * withdraw at any time, and an operator may delete one worker's znode. One write loses its reply, and the servers may apply it at any
- * later time, or never. Accepting an assignment and putting it back are one step here, because each only replaces its znode. */
+ * later time, or never. Accepting an assignment and putting it back are one step here, because each only replaces its znode. A round
+ * may delete a place without an assignment, and an assignment that has been read may be recalled at any later time. */
 
 #define NOBODY 255
 
 mtype = { join, raise_own, raise_head, withdraw, claim };
-typedef write { mtype kind; byte sender, own_version, head_version, task, other; bool has_place };
+typedef write { mtype kind; byte sender, own_version, head_version, task, other; bool has_place, assigns };
 
 byte head, head_version;
 byte own_version[WORKERS];
 bool has_place[WORKERS], is_deleted[WORKERS], is_done[WORKERS], has_lost;
 byte owned[WORKERS]; /* How many claims and assignments a worker has. */
 bool is_taken[TASKS];
+bool is_assigned[WORKERS], is_recalled[WORKERS], holds[WORKERS];
 write sent[WORKERS + 1]; /* The last one is the late copy. */
 
 inline give(which, worker) {
@@ -32,12 +34,16 @@ inline apply(w) {
      (!w.has_place || has_place[w.sender] || NO_NEED_FOR_OWN_PLACE) &&
      (w.other == NOBODY || (has_place[w.other] || NO_NEED_FOR_PLACES) && (!is_deleted[w.other] || NO_NEED_FOR_WORKERS)) ->
      head_version++; give(w.task, w.sender);
-     if :: w.other != NOBODY -> give(w.task + 1, w.other) :: else fi
+     if
+     :: w.other != NOBODY && w.assigns -> give(w.task + 1, w.other); is_assigned[w.other] = true
+     :: w.other != NOBODY && !w.assigns -> has_place[w.other] = false
+     :: else
+     fi
   :: else -> applied = false
   fi
 }
 
-inline clear(w) { w.kind = 0; w.sender = 0; w.own_version = 0; w.head_version = 0; w.task = 0; w.other = 0; w.has_place = false }
+inline clear(w) { w.kind = 0; w.sender = 0; w.own_version = 0; w.head_version = 0; w.task = 0; w.other = 0; w.has_place = false; w.assigns = false }
 
 #define OWN sent[me]
 #define LATE sent[WORKERS]
@@ -49,7 +55,7 @@ inline send(what) {
   :: d_step {
        !has_lost -> has_lost = true; lost = true; applied = false;
        LATE.kind = what; LATE.sender = me; LATE.own_version = OWN.own_version; LATE.head_version = OWN.head_version;
-       LATE.task = OWN.task; LATE.other = OWN.other; LATE.has_place = OWN.has_place
+       LATE.task = OWN.task; LATE.other = OWN.other; LATE.has_place = OWN.has_place; LATE.assigns = OWN.assigns
      }
   fi
 }
@@ -59,7 +65,8 @@ inline try_to_claim(in_line) {
   atomic {
     head < TASKS -> OWN.task = head; OWN.head_version = head_version; OWN.has_place = in_line; OWN.other = NOBODY;
     if
-    :: in_line && head + 1 < TASKS && has_place[(me + 1) % WORKERS] -> OWN.other = (me + 1) % WORKERS
+    :: in_line && head + 1 < TASKS && has_place[(me + 1) % WORKERS] -> OWN.other = (me + 1) % WORKERS; OWN.assigns = true
+    :: in_line && has_place[(me + 1) % WORKERS] -> OWN.other = (me + 1) % WORKERS
     :: skip
     fi
   }
@@ -91,7 +98,12 @@ active [WORKERS] proctype worker() {
   :: atomic { send(withdraw); clear(OWN) }
      if :: applied || !lost && NO_LOOK_AFTER_WITHDRAWAL -> goto empty_handed :: else fi
   od;
-  if :: owned[me] > 0 -> goto found :: else fi;
+  if
+  :: owned[me] > 0 ->
+     d_step { holds[me] = is_assigned[me] || NO_ASSIGNMENT_IN_ACCEPT; is_assigned[me] = false; assert(!(holds[me] && is_recalled[me])) }
+     goto found
+  :: else
+  fi;
 
 empty_handed:
   assert(owned[me] == 0);
@@ -103,6 +115,18 @@ active proctype late_write() {
   bool applied;
 end:
   d_step { LATE.kind != 0; apply(LATE); clear(LATE); applied = false }
+}
+
+/* The workers are alike, except for the operator's victim. */
+active proctype recall() {
+end:
+  is_assigned[1];
+  d_step {
+    if
+    :: is_assigned[1] || NO_ASSIGNMENT_IN_RECALL -> is_assigned[1] = false; is_recalled[1] = true; owned[1] = 0; head_version++; assert(!holds[1])
+    :: else
+    fi
+  }
 }
 
 /* The sweeper takes back only what the worker has at this moment. */

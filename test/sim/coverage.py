@@ -38,8 +38,9 @@ class Section:
         self.title = lines[0].strip()
         self.recipes = re.findall(r"`(\w+)`", next(line for line in lines if line.startswith("Taken by ")))
         self.machine = "session" if self.title == "Sessions" else "recipe"
-        link = re.search(r"\]\((?:\.\./)+(\S+\.md)\)", text)
+        link = re.search(r"\]\((?:\.\./)+(\S+\.md)(?:#(\S+))?\)", text)
         self.protocol = root / link[1] if link else None
+        self.anchor = link[2] if link else None
         self.taken = [(row[0], row[1], row[2]) for row in rows_after(lines, "| state | event | steps |")]
         self.excepted = [(row[0], row[1]) for row in rows_after(lines, "| state | event | why no run takes it | test |")]
 
@@ -55,7 +56,9 @@ class Section:
                 yield f"{self.title}: no step stands in: {state} | {event}"
         if self.protocol is None:
             return
-        known = [tuple(row[:2]) for row in rows_after(self.protocol.read_text("utf-8").splitlines(), TABLE)]
+        parts = re.split(r"^#+ ", self.protocol.read_text("utf-8"), flags=re.MULTILINE)
+        known = [tuple(row[:2]) for part in parts if self.anchor in (None, part.partition("\n")[0].lower().replace(" ", "-"))
+                 for row in rows_after(part.splitlines(), TABLE)]
         if not known:
             yield f"{self.protocol.name} has no table"
         for row in known:
@@ -64,6 +67,13 @@ class Section:
         for row in set(rows):
             if row not in known:
                 yield f"{self.title}: {self.protocol.name} has no such row: {' | '.join(row)}"
+
+    def judges(self, line):
+        """Whether a row has to name this step."""
+        if self.anchor is None:
+            return True
+        states = {row[0] for row in self.taken}
+        return line[0] in states and line[1] not in ("session_over", "cancel", "shut_down")
 
     def steps(self, rare=False):
         """Those that are demanded; with `rare`, those in parentheses too."""
@@ -97,7 +107,7 @@ def main(root, taken=None):
                     problems.append(f"{section.title}: no run takes `{step}`, of the row: {state} | {event}")
             named = [step for _, _, step in section.steps(rare=True)]
             problems += [f"{section.title}: no row names the step `{' '.join(line)}`" for line in sorted(own)
-                         if line[0] != line[3] and not any(fits(step, line) for step in named)]
+                         if line[0] != line[3] and section.judges(line) and not any(fits(step, line) for step in named)]
     rows = sum(len(section.taken) for section in sections)
     print("\n".join(problems)) if problems else None
     print(f"{rows} rows with {sum(1 for section in sections for _ in section.steps())} steps"

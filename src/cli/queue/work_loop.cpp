@@ -30,6 +30,15 @@ class work_loop final : public command_loop {
  private:
   /// How often --until-empty checks whether other workers have finished the remaining tasks.
   static constexpr duration empty_poll = 200ms;
+  /// After this many checks it calls try_take() once, which does the work of a paused sweeper, and fails at a full quota.
+  static constexpr int polls_per_try = 10;
+
+  /// A take of --until-empty.
+  struct polled_take {
+    std::stop_source cancel;
+    int polls = 0;
+    bool is_empty = false;
+  };
 
   struct attempt {
     attempt(claimed_task claimed, const std::function<void()>& wake) : task(std::move(claimed)), lease(task, wake) {}
@@ -39,16 +48,18 @@ class work_loop final : public command_loop {
   };
 
   int begin() override {
+    bool tries_first = false;
     if (settings_.until_empty) {  // a mistyped path would look like a queue whose work is done
       const auto found = work_queue(client_, settings_.queue).status(request_wait());
       if (!found) return complain(found.error());
+      tries_first = found->ready == 0;
     }
     auto options = settings_.queue;
     if (const int status = prepare_queue(client_, options, request_wait()); status != exit_status::ok) return status;
     // The claim outlasts --time-limit, because the command gets SIGTERM only then.
     if (auto& limit = options.task_time_limit) *limit += std::min(warn_before(), duration::max() - *limit);
     queue_.emplace(client_, std::move(options));
-    take_next();
+    tries_first ? try_next() : take_next();
     return exit_status::ok;
   }
 
@@ -57,11 +68,31 @@ class work_loop final : public command_loop {
       status_ = exit_status::ok;
       return;
     }
-    if (settings_.until_empty) {
-      queue_->async_try_take(on_loop([this](auto taken) { on_tried(std::move(taken)); }), remaining_wait());
-    } else {
-      queue_->async_take(on_loop([this](auto taken) { on_taken(std::move(taken)); }), remaining_wait());
+    auto wait = remaining_wait();
+    if (settings_.until_empty) {  // Unlike try_take(), take() shares transactions with other workers.
+      wait.stop = taking_.emplace(polled_take{}).cancel.get_token();
+      look_again_at_ = boot_clock::now() + empty_poll;
     }
+    queue_->async_take(on_loop([this](auto taken) { on_take_ended(std::move(taken)); }), wait);
+  }
+
+  void on_polled(const result<work_queue_status>& now) {
+    if (!taking_) return;
+    taking_->is_empty = now && now->stored <= now->dead;
+    if (taking_->is_empty || !now || ++taking_->polls == polls_per_try) return (void)taking_->cancel.request_stop();
+    look_again_at_ = boot_clock::now() + empty_poll;
+  }
+
+  void on_take_ended(result<claimed_task> taken) {
+    const auto polled = std::exchange(taking_, std::nullopt);
+    look_again_at_ = no_deadline;
+    if (polled && !polled->is_empty && !stopping_ && !taken && taken.error().code() == errc::cancelled)
+      return try_next();
+    on_taken(std::move(taken));
+  }
+
+  void try_next() {
+    queue_->async_try_take(on_loop([this](auto taken) { on_tried(std::move(taken)); }), remaining_wait());
   }
 
   void on_tried(result<maybe<claimed_task>> taken) {
@@ -76,7 +107,7 @@ class work_loop final : public command_loop {
     } else if (now->stored <= now->dead) {
       status_ = exit_status::ok;
     } else {
-      look_again_at_ = boot_clock::now() + empty_poll;
+      take_next();
     }
   }
 
@@ -105,9 +136,10 @@ class work_loop final : public command_loop {
 
   time_point poll_state() override {
     const auto now = boot_clock::now();
-    if (!status_ && look_again_at_ != no_deadline && (now >= look_again_at_ || stopping_)) {
+    if (taking_ && stopping_) taking_->cancel.request_stop();
+    if (now >= look_again_at_) {
       look_again_at_ = no_deadline;
-      take_next();
+      queue_->async_status(on_loop([this](const auto& found) { on_polled(found); }), remaining_wait());
     }
     if (!command_runs()) return look_again_at_;
     if (now < attempt_->limit) return attempt_->limit;
@@ -202,6 +234,7 @@ class work_loop final : public command_loop {
 
   const work_settings& settings_;
   std::optional<work_queue> queue_;
+  std::optional<polled_take> taking_;
   std::optional<attempt> attempt_;
   std::optional<std::stop_source> storing_;  ///< Set while the result of `attempt_` is being stored.
   std::uint64_t runs_ = 0;

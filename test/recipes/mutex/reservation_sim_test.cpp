@@ -183,26 +183,50 @@ TEST_F(reservation, is_found_by_a_retry_that_waits_far_behind_it) {
   EXPECT_THAT(znodes(), SizeIs(4));
 }
 
-TEST_F(reservation, polls_only_behind_another_call_and_less_often_in_a_long_queue) {
+TEST_F(reservation, lists_again_only_if_an_earlier_call_with_its_id_has_gone) {
   const auto listings_in_ten_seconds = [this](const user& one) {
     one.seen->requests.clear();
     world.run_for(10s);
     return std::ranges::count(one.seen->requests, "list");
   };
   other.queue_up();
-  std::stop_source stop;
-  owner.start_reserving("run", never, {.stop = stop.get_token()});
-  EXPECT_EQ(listings_in_ten_seconds(owner), 0);
+  std::stop_source stop_other_id;
+  std::stop_source stop_same_id;
+  user stranger(world);
+  stranger.start_reserving("other", never, {.stop = stop_other_id.get_token()});
+  owner.start_reserving("run", never, {.stop = stop_same_id.get_token()});
+  user crowd(world);
+  while (znodes().size() < 12) crowd.queue_up();
   user retry(world);
   retry.start_reserving("run", never);
-  EXPECT_EQ(listings_in_ten_seconds(retry), 20);
-  user crowd(world);
-  while (znodes().size() < 50) crowd.queue_up();
-  world.run_for(2s);
-  EXPECT_EQ(listings_in_ten_seconds(retry), 10);
-  stop.request_stop();
-  world.run_for(2s);
   EXPECT_EQ(listings_in_ten_seconds(retry), 0);
+  stop_other_id.request_stop();
+  EXPECT_EQ(listings_in_ten_seconds(retry), 0);
+  stop_same_id.request_stop();
+  EXPECT_THAT(listings_in_ten_seconds(retry), ::testing::AnyOf(1, 2));  // Its two pads go one after the other.
+  EXPECT_EQ(listings_in_ten_seconds(retry), 0);
+}
+
+TEST_F(reservation, of_a_call_whose_uuid_shows_no_key_is_found_by_a_retry) {
+  const std::string stem = "/l/_c_01234567-89ab-4def-8123-0123456789ab-";
+  const auto commit = [this](const transaction& writes) {
+    return wait_for<std::vector<transaction_result>>(
+        world, [&](auto done) { owner.zk.async_commit(writes, std::move(done)); });
+  };
+  transaction join;
+  join.create("/l");
+  for (const auto* const label : {"lock-", "pad1-lock-", "pad2-lock-"})
+    join.create(stem + label, "abc", {.mode = create_mode::ephemeral_sequential});
+  ASSERT_TRUE(commit(join));
+  transaction conversion;
+  conversion.create(stem + "for-a9993e364706816a-7-never-lock-0000000000", "abc");
+  for (const auto& path : znodes()) conversion.remove(path);
+  for (int i = 0; i < 4; ++i) other.queue_up();
+  user retry(world);
+  retry.start_reserving("abc", never);
+  ASSERT_TRUE(commit(conversion));
+  ASSERT_TRUE(world.run_until([&] { return retry.reserved.has_value(); }, 1s));
+  EXPECT_EQ(retry.reserved->value(), 7);
 }
 
 TEST_F(reservation, leaves_nothing_if_its_wait_ends) {

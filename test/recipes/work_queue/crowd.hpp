@@ -46,7 +46,7 @@ struct crowd {
   member& add(const work_queue_options& options = {.path = "/q"}, client_options login = {}) {
     auto& process = world.add_process();
     login.session_timeout = 10s;
-    login.observer = std::make_shared<no_problem_expected>();
+    if (!login.observer) login.observer = std::make_shared<no_problem_expected>();
     static_cast<sim_process&>(process).host().taps.push_back(counter);
     return all.emplace_back(member{process, process.connect(std::move(login)).value(), options});
   }
@@ -62,9 +62,14 @@ struct crowd {
   }
 
   std::size_t requests = 0;  ///< On the wire.
-  const std::shared_ptr<sim_host::tap> counter = std::make_shared<sim_host::tap>(
-      [this](std::size_t /*server*/, std::string_view /*frame*/, bool /*is_handshake*/) {
+  std::size_t listings = 0;  ///< The requests for `idle` alone.
+  std::size_t reads = 0;     ///< The requests that name the tail or a task.
+  const std::shared_ptr<sim_host::tap> counter =
+      std::make_shared<sim_host::tap>([this](std::size_t /*server*/, std::string_view frame, bool is_handshake) {
         ++requests;
+        const bool names_line = !is_handshake && frame.ends_with(std::string_view("/q/idle\0", 8));
+        listings += names_line && frame.find("/q/t") == std::string_view::npos ? 1U : 0U;
+        reads += frame.find("/q/tasks") != std::string_view::npos ? 1U : 0U;
         return false;
       });
   simulation world;

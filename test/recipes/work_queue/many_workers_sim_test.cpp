@@ -121,8 +121,146 @@ TEST(many_workers, a_dead_idle_one_costs_no_task_an_attempt) {
   ASSERT_TRUE(at.put(at.admin, 3));
   ASSERT_TRUE(at.await_tasks(2));
   EXPECT_THAT(at.below("taken"), ::testing::Contains(StartsWith("/q/taken/2-0-")));
-  EXPECT_TRUE(at.await_tasks(3, 12s));
+  EXPECT_TRUE(at.await_tasks(3, 1200ms));
   at.expect_first_attempts();
+}
+
+TEST(many_workers, paused_idle_ones_keep_no_task_from_the_others_wherever_they_are_in_line) {
+  for (const unsigned paused : {0x0FU, 0xF0U, 0x55U, 0xAAU, 0x3CU, 0x01U}) {
+    for (const std::size_t tasks : {1U, 8U}) {
+      SCOPED_TRACE(::testing::Message() << paused << ' ' << tasks);
+      workers at;
+      const auto all = at.add_idle(8, {.path = "/q", .max_attempts = 1});
+      at.world.run_for(10s);
+      for (std::size_t i = 0; i < all.size(); ++i) {
+        if ((paused >> i & 1U) != 0) all[i]->process.pause();
+      }
+      const auto began = at.world.now();
+      ASSERT_TRUE(at.put(at.admin, tasks));
+      at.work_off(tasks);
+      EXPECT_LT(at.world.now() - began, 6s);  // No session has expired yet.
+      at.expect_first_attempts();
+    }
+  }
+}
+
+TEST(many_workers, the_place_of_a_dead_first_one_stalls_a_backlog_only_once) {
+  workers at;
+  at.add_idle(1)[0]->process.crash();
+  ASSERT_TRUE(at.put(at.admin, 300));
+  for (int i = 0; i < 8; ++i) at.take(at.add());
+  const auto began = at.world.now();
+  at.work_off(300);
+  EXPECT_LT(at.world.now() - began, 6s);
+}
+
+TEST(many_workers, one_that_wakes_up_as_its_assignment_is_recalled_does_not_share_the_task) {
+  for (duration pause = 1s - 4 * round_trip; pause < 1s + 6 * round_trip; pause += round_trip / 2) {
+    workers at;
+    const auto all = at.add_idle(3);
+    at.start_round(2);
+    all[1]->process.pause();
+    at.world.run_for(pause);
+    all[1]->process.resume();
+    ASSERT_TRUE(at.await_tasks(2));
+    at.world.run_for(2s);
+    EXPECT_EQ(at.below("taken").size(), 2U);
+    ASSERT_TRUE(at.put(at.admin));
+    EXPECT_TRUE(at.await_tasks(3, 200ms)) << "the worker that has no task still waits for one";
+    at.expect_first_attempts();
+  }
+}
+
+TEST(many_workers, an_assignment_is_recalled_once_whatever_is_lost) {
+  for (std::size_t run = 0; run < 8; ++run) {
+    SCOPED_TRACE(run);
+    workers at;
+    const auto all = at.add_idle(3);
+    all[1]->process.pause();
+    at.start_round(2);
+    at.world.run_for(990ms);
+    run % 2 == 0 ? at.world.lose_next_reply(all[0]->process, run / 2)
+                 : at.world.lose_next_request(all[0]->process, run / 2);
+    ASSERT_TRUE(at.await_tasks(2, 3s));
+    at.world.run_for(1s);
+    EXPECT_EQ(at.world.find("/q/taken").value().data, "next=3");
+    at.expect_first_attempts();
+  }
+}
+
+TEST(many_workers, find_their_assignments_beside_many_held_tasks_even_if_the_notes_are_wrong) {
+  for (const std::string notes : {"kept", "", "2.4,1:0:3 2.6,1:0:3 3.4,7:9:99999999999 3.6,5", "no notes, 2. at all"}) {
+    SCOPED_TRACE(notes);
+    workers at;
+    ASSERT_TRUE(at.put(at.admin, 120));
+    at.take(at.add(), 120);
+    ASSERT_TRUE(at.await_tasks(120));
+    const auto all = at.add_idle(4, {.path = "/q"}, 2);
+    for (const auto i : {1U, 2U}) all[i]->process.pause();
+    ASSERT_TRUE(at.put(at.admin, 6));
+    ASSERT_TRUE(at.await_tasks(122));
+    EXPECT_EQ(at.world.find("/q/workers").value().data, "2.4,123:0:2 3.4,125:0:2 ");
+    if (notes != "kept") at.commit(transaction().set("/q/workers", notes));
+    for (const auto i : {1U, 2U}) all[i]->process.resume();
+    EXPECT_TRUE(at.await_tasks(126, notes == "kept" ? 5 * round_trip : 800ms));
+    at.expect_first_attempts();
+  }
+}
+
+TEST(many_workers, a_long_idle_line_makes_a_few_requests_per_second) {
+  workers at;
+  at.add_idle(60);
+  at.world.run_for(5s);
+  at.listings = at.reads = 0;
+  at.world.run_for(10s);
+  EXPECT_EQ(at.listings, 0U);
+  EXPECT_LE(at.reads, 100U);
+}
+
+TEST(many_workers, a_single_task_costs_a_long_idle_line_one_listing) {
+  workers at;
+  at.add_idle(12);
+  for (std::size_t task = 1; task <= 40; ++task) {
+    if (task == 21) at.listings = 0;  // Now all have seen a long line.
+    ASSERT_TRUE(at.put(at.admin));
+    at.work_off(task);
+    at.world.run_for(200ms);
+  }
+  EXPECT_LE(at.listings, 20U);
+  ASSERT_TRUE(at.put(at.admin, 11));
+  EXPECT_TRUE(at.await_tasks(51, 12 * round_trip));
+}
+
+TEST(many_workers, a_task_that_crashes_its_workers_makes_no_dead_letter_of_those_taken_with_it) {
+  for (const int attempts : {2, 5}) {
+    for (const std::int64_t fatal : {1, 9, 16}) {
+      crowd at;
+      const work_queue_options options{.path = "/q", .max_attempts = attempts, .retry_delay = 0s};
+      ASSERT_TRUE(at.put(at.admin, 16));
+      member* worker = nullptr;
+      while (at.below("tasks").size() > 1 || at.below("dead").empty()) {
+        if (worker == nullptr) worker = &at.add(options, {.observer = std::make_shared<observer>()});
+        auto tasks = wait_for<std::vector<claimed_task>>(
+            at.world, [&](auto done) { worker->queue.async_take_many(16, std::move(done), {.timeout = 2s}); });
+        ASSERT_LE(at.below("dead").size(), 1U) << attempts << ' ' << fatal;
+        if (!tasks) continue;
+        if (std::ranges::any_of(*tasks, [&](const auto& one) { return one.id() == fatal; })) {
+          std::exchange(worker, nullptr)->zk.close();
+          continue;
+        }
+        for (auto& one : *tasks)
+          ASSERT_TRUE(wait_for<void>(at.world, [&](auto done) { one.async_finish({}, std::move(done)); }));
+      }
+      EXPECT_THAT(at.below("dead"), ElementsAre("/q/dead/" + std::to_string(fatal)));
+    }
+  }
+}
+
+TEST(many_workers, first_attempts_are_taken_together_even_if_they_are_the_only_ones) {
+  workers at;
+  ASSERT_TRUE(at.put(at.admin, 16));
+  at.take(at.add({.path = "/q", .max_attempts = 1}), 16);
+  EXPECT_TRUE(at.await_tasks(16));
 }
 
 TEST(many_workers, nothing_is_assigned_to_one_whose_znode_is_gone) {

@@ -1,0 +1,58 @@
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "recipes/work_queue/worker_registration.hpp"
+
+namespace zkr::recipes::tasks {
+
+/// Finds out whether a transaction has created its claims, reads their tasks, and hands them to the calls.
+class claim_delivery : public worker_registration {
+ protected:
+  using worker_registration::worker_registration;
+
+  /// How many tasks the next transaction should claim.
+  [[nodiscard]] std::size_t wanted() const;
+  /// Returns an even number that this worker has not used; see is_assignment().
+  [[nodiscard]] std::uint64_t next_serial() { return serial_ += 2; }
+
+  /// Starts an empty set of claims.
+  void plan_claims();
+  void add_claim(entry task);
+  [[nodiscard]] std::size_t claim_count() const { return claims_.size(); }
+  [[nodiscard]] std::string first_claim() const { return path_of(claims_.front()); }
+  /// Adds the creation of the claims to the transaction that is about to be sent.
+  void create_claims(transaction& writes);
+  /// Reads the first `count` tasks right after that transaction. When they have arrived and count_reply() has been called,
+  /// the claims are delivered, or `on_failed` gets the error of `written_`.
+  void read_ahead(std::size_t count, std::function<void(const error&)> on_failed);
+  void count_reply();
+  /// Delivers the claims if the first one exists.
+  void resolve_claims();
+  void claimed_nothing();
+
+  void forget_session() override;
+  void on_end() override;
+
+  result<stat_t> written_ = error(errc::no_node);  ///< A znode that the transaction has written.
+  time_point written_at_;                          ///< When it was sent, or answered with success.
+  std::vector<assignment> assigned_;               ///< What it assigns to other workers.
+
+ private:
+  [[nodiscard]] std::string path_of(const claim_record& one) const { return at().taken + '/' + one.name.text(); }
+  void read_tasks(std::int64_t token, const leader_clock& clock);
+  void read_task(claim_record& one);
+  void hand_out();
+
+  std::uint64_t serial_ = 0;
+  std::vector<claim_record> claims_;
+  std::vector<std::optional<std::string>> read_ahead_;  // The data of `claims_` that came with the transaction.
+  queue_calls claimers_;                                // The calls that waited when the claims were sent.
+  std::function<void(const error&)> on_failed_;
+  std::size_t unread_ = 0;  // The replies that the current step still waits for.
+};
+
+}  // namespace zkr::recipes::tasks

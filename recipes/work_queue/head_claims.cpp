@@ -1,0 +1,235 @@
+#include "recipes/work_queue/head_claims.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace zkr::recipes::tasks {
+
+bool head_claims::all_wait() const {
+  return std::all_of(waiting_.begin(), waiting_.end(), [](const auto& call) { return call->waits; });
+}
+
+// ---- looking ----
+
+void head_claims::look(bool watch) {
+  begin_step("looking");
+  for (const auto& call : waiting_) call->in_flight = true;
+  if (!watch && can_claim_without_look()) {
+    take_from(*std::exchange(known_, std::nullopt), false);
+    return check_line();
+  }
+  read_on_ = connection();
+  if (place_.empty()) check_line();
+  const bool may_serve = !watch && turn_ != turn::waiting && !is_heir_;
+  if (may_serve && line_.empty()) list_line();
+  saw_nothing_ = true;  // until a watch fires, or the replies show otherwise
+  read_end(0, watch, [this](settled<node> found) { head_ = found ? result<node>(*found) : found.error(); });
+  if (may_serve && needs_notes(taken_count_)) {
+    ask_behind(read_node{at().workers}, [this](settled<node> found) { notes_ = found ? found->data : ""; });
+  }
+  read_end(1, watch, &head_claims::on_ends);
+}
+
+/// The read shares a request with those that are next to it.
+void head_claims::check_line() {
+  ask(read_node{.path = at().idle, .is_small = true},
+      [this](settled<node> line) { is_crowded_ = line && std::cmp_greater_equal(line->stat.num_children, crowd); });
+}
+
+/// With a backlog and no competitor, a look would show what this worker has written itself. Retries always get a look.
+bool head_claims::can_claim_without_look() const {
+  return known_ && !has_competitor_ && is_still_on(read_on_) && known_->first.retries.empty() &&
+         known_->first.next + static_cast<std::int64_t>(std::max<std::size_t>(wanted(), 1)) <= known_->end;
+}
+
+void head_claims::read_end(std::size_t which, bool watch, const on_answer<read_node>& then) {
+  read_node what{which == 0 ? at().taken : at().tasks, watch && !watches_.at(which)};
+  reaction<watch_event_type> changed;
+  if (what.watch) {
+    watches_.at(which) = true;
+    changed = [this, which] {
+      watches_.at(which) = saw_nothing_ = false;
+      resume();
+    };
+  }
+  which == 0 ? ask(std::move(what), then, changed) : ask_behind(std::move(what), then, changed);
+}
+
+void head_claims::on_ends(settled<node> tail_node) {
+  if (setup_->is_closed()) return fail_calls(own_error(errc::closed));
+  if (!head_ || !tail_node) {
+    const auto why = head_ ? tail_node.error() : head_.error();
+    watches_ = {};
+    is_crowded_ = false;
+    leave_line();
+    return why.code() == errc::no_node ? repair_queue(why.path()) : fail_calls(why);
+  }
+  const auto first = head::parse(head_->data);
+  const auto end = tail::parse(tail_node->data);
+  if (!first || !end) return fail_calls(damaged(first ? at().tasks : at().taken));
+  seen_ = {*first, head_->stat.version, end->next};
+  taken_count_ = static_cast<std::size_t>(head_->stat.num_children);
+  if (const auto own = std::exchange(known_, std::nullopt)) has_competitor_ = own->version != seen_.version;
+  warn_of_counter(at().taken, head_->stat);
+  warn_of_counter(at().tasks, tail_node->stat);
+  const failure_record::sighting others{taken_count_ > shared_->attended.size() - shared_->giving_up,
+                                        end->next - 1 - tail_node->stat.num_children};
+  if (!shared_->failures.waits_for_others(*first, others, !all_wait(), now())) return take_from(seen_, false);
+  ask(check_exists{at().workers},
+      [this, ends = seen_](settled<stat_t> workers) { take_from(ends, workers && workers->num_children > 1); });
+}
+
+/// Servers count the children that were ever created under a znode. The `cversion` also counts those that were deleted.
+void head_claims::warn_of_counter(const std::string& directory, const stat_t& stat) {
+  const auto created = (static_cast<std::uint32_t>(stat.cversion) + static_cast<std::uint32_t>(stat.num_children)) / 2;
+  if (created < std::uint32_t{INT32_MAX} / 10 * 9 || std::exchange(has_warned_of_counter_, true)) return;
+  report(error(errc::data_inconsistency, recipe, directory,
+               "the servers' counter of this znode's children has used over 90% of its range, and Apache ZooKeeper "
+               "reports digest mismatches after its end; zkr doctor shows how to reset it"));
+}
+
+/// @param defers Whether to leave the retries that are for others in the head.
+void head_claims::take_from(queue_ends ends, bool defers) {
+  if (setup_->is_closed()) return fail_calls(own_error(errc::closed));
+  choose(ends, defers);
+  const bool has_claims = claim_count() != 0;
+  const bool must_join = has_claims && place_.empty() && is_crowded_ && all_wait();
+  const bool must_list = has_claims && ends.has_ready_task() && std::exchange(is_heir_, false);
+  if (!is_still_on(read_on_) || turn_ == turn::gone || must_join || must_list) {
+    saw_nothing_ = false;
+    return step_done();
+  }
+  has_claims ? claim(std::move(ends)) : on_nothing_ready(defers);
+}
+
+/// Plans the claims, and advances the head past them. A last attempt is claimed alone, so that a task that crashes its worker
+/// makes no dead letters of the tasks that would be taken with it.
+void head_claims::choose(queue_ends& ends, bool defers) {
+  plan_claims();
+  auto most = wanted();
+  const auto& record = shared_->failures;
+  for (const auto& retry : std::exchange(ends.first.retries, {})) {
+    const bool is_first = claim_count() == 0;
+    const bool is_last_attempt = needs_last_attempt(retry, options());
+    const bool may_take = !defers || !record.is_for_others(retry) || (is_first && record.may_probe(retry, now()));
+    if (may_take && claim_count() < most && (is_first || !is_last_attempt)) {
+      add_claim(retry);
+      if (is_last_attempt) most = 1;
+    } else {
+      ends.first.retries.push_back(retry);
+    }
+  }
+  while (claim_count() < most && ends.first.next < ends.end) add_claim({ends.first.next++, 0});
+}
+
+void head_claims::on_nothing_ready(bool defers) {
+  constexpr duration poll_interval = std::chrono::milliseconds(250);
+  line_.clear();  // It will be stale when a task arrives.
+  note_room();
+  if (defers) leave_line();  // As the first in line, this worker would keep the others from the retries.
+  if (defers && !std::exchange(defers_retries_, true)) {
+    after(poll_interval, [this] {
+      defers_retries_ = false;
+      resume();
+    });
+  }
+  std::shared_ptr<queue_call> trying;
+  for (const auto& call : std::exchange(waiting_, {})) {
+    call->waits || !call->in_flight || !call->has_swept ? waiting_.push_back(call) : call->done({});
+    if (!call->waits && !std::exchange(call->has_swept, true)) trying = call;
+  }
+  if (trying) {  // A worker that only tries may be gone before its sweeper has made any task ready.
+    *is_sweeping_ = true;
+    sweep([is_sweeping = is_sweeping_, trying](const result<void>&) {
+      *is_sweeping = false;
+      trying->service->wake(*trying);
+    });
+  }
+  step_done();
+}
+
+// ---- claiming ----
+
+/// The transaction deletes this worker's place, so it fails if another worker has served that place.
+void head_claims::claim(queue_ends advanced) {
+  go_on("claiming");
+  saw_nothing_ = false;
+  const bool may_serve = turn_ != turn::waiting && !serves_alone_;
+  if (may_serve) assigned_ = assign_tasks(*setup_, line_, position_, advanced.first, advanced.end, claim_count());
+  transaction writes;
+  writes.check(worker_path());  // It is older than the read of the head, so the queue is still the same.
+  const auto head_result = set_at(writes, at().taken, advanced.first.text(), advanced.version);
+  create_claims(writes);
+  const bool serves_line = may_serve && serve_line(writes);
+  if (!place_.empty()) writes.remove(place_);
+  const auto version = std::exchange(advanced.version, version_after(advanced.version));
+  known_ = std::move(advanced);
+  const auto on_written = [this, head_result](settled<committed> results) {
+    written_ = results ? result<stat_t>(results->at(head_result).stat) : results.error();
+    written_at_ = now();
+    count_reply();
+  };
+  // A claim that the servers applied late would have no machine.
+  send_write(commit{std::move(writes)},
+             late_copy::raise_version(at().taken, version, transaction().check(worker_path())), on_written, [this] {
+               known_.reset();
+               resolve_claims();
+             });
+  // A competitor may make many reads useless.
+  read_ahead(claim_count() == 1 || !has_competitor_ ? claim_count() : 0,
+             [this, serves_line](const error& why) { on_claim_failed(why, serves_line); });
+}
+
+/// Adds the writes that concern other workers. @return false if there are none.
+bool head_claims::serve_line(transaction& writes) {
+  const auto before = writes.operations().size();
+  add_assignments(writes, *setup_, assigned_);
+  if (!assigned_.empty() && needs_notes(taken_count_)) writes.set(at().workers, add_notes(assigned_, notes_));
+  // The first in line has stalled. If it is alive, it finds its place gone and joins again.
+  if (turn_ == turn::late && !line_.empty() && position_ != 0) writes.remove(at().idle + '/' + line_.front());
+  // The successor's watch reports this write instead of the deletion, which saves it a listing of a long line.
+  if (turn_ == turn::first && assigned_.empty() && is_crowded_) writes.set(place_, {});
+  return writes.operations().size() != before;
+}
+
+void head_claims::on_claim_failed(const error& why, bool served_line) {
+  known_.reset();
+  claimed_nothing();
+  line_.clear();
+  if (why.code() == errc::bad_version) {
+    has_competitor_ = true;
+    go_on("backing_off");
+    return back_off(turn_ == turn::first ? 0 : ++conflicts_);
+  }
+  serves_alone_ = served_line;  // The place of another worker may be the reason.
+  if (why.code() != errc::no_node && !serves_alone_) return on_rejected(why);
+  if (why.code() == errc::no_node && why.path() == place_) turn_ = turn::gone;
+  if (why.code() == errc::no_node && why.failed_operation() == 0U) forget_worker();  // Another client has deleted it.
+  step_done();
+}
+
+// ---- events ----
+
+void head_claims::forget_worker() {
+  known_.reset();
+  claim_delivery::forget_worker();
+}
+
+void head_claims::leave_line() {
+  saw_nothing_ = serves_alone_ = is_heir_ = false;
+  conflicts_ = 0;
+  claim_delivery::leave_line();
+}
+
+void head_claims::forget_session() {
+  watches_ = {};
+  defers_retries_ = false;
+  claim_delivery::forget_session();
+}
+
+void head_claims::on_reconnected() {
+  saw_nothing_ = false;
+  claim_delivery::on_reconnected();
+}
+
+}  // namespace zkr::recipes::tasks

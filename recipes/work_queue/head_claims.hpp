@@ -1,0 +1,76 @@
+#pragma once
+
+#include <array>
+#include <optional>
+#include <string>
+
+#include "recipes/work_queue/claim_delivery.hpp"
+
+namespace zkr::recipes::tasks {
+
+/// Reads the head and the tail, and claims tasks from the head. In the line, it also assigns tasks to the other places.
+class head_claims : public claim_delivery {
+ protected:
+  using claim_delivery::claim_delivery;
+
+  /// A worker does not race against a line of this length, but joins it.
+  static constexpr std::size_t crowd = 6;
+
+  /// The head and the tail.
+  struct queue_ends {
+    head first;
+    std::int32_t version = 0;  ///< Of the head.
+    std::int64_t end = 0;
+
+    [[nodiscard]] bool has_ready_task() const { return !first.retries.empty() || first.next < end; }
+  };
+
+  /// Starts a step that claims tasks if some are ready.
+  /// @param watch Only the first idle worker sets watches, and only after it has found nothing.
+  void look(bool watch);
+  [[nodiscard]] bool all_wait() const;
+  [[nodiscard]] bool watches_ends() const { return watches_[0] && watches_[1]; }
+  [[nodiscard]] bool defers_retries() const { return defers_retries_; }
+  [[nodiscard]] bool is_sweeping() const { return *is_sweeping_; }
+  [[nodiscard]] bool should_join_line() const { return saw_nothing_ || conflicts_ > 0 || is_crowded_; }
+  /// Makes the next claim read the head first.
+  void forget_head() { known_.reset(); }
+
+  void forget_worker() override;
+  void leave_line() override;
+  void forget_session() override;
+  void on_reconnected() override;
+
+  queue_ends seen_;              ///< As last read.
+  std::size_t taken_count_ = 0;  ///< The children of `taken`, as last seen.
+  bool saw_nothing_ = false;     ///< No task was ready, and no watch has fired since.
+  bool is_crowded_ = false;
+  bool is_heir_ = false;  ///< The predecessor has made this worker the first, so it has not listed the line.
+
+ private:
+  void check_line();
+  [[nodiscard]] bool can_claim_without_look() const;
+  void read_end(std::size_t which, bool watch, const on_answer<read_node>& then);
+  void on_ends(settled<node> tail_node);
+  void warn_of_counter(const std::string& directory, const stat_t& stat);
+  void take_from(queue_ends ends, bool defers);
+  void choose(queue_ends& ends, bool defers);
+  void on_nothing_ready(bool defers);
+  void claim(queue_ends advanced);
+  [[nodiscard]] bool serve_line(transaction& writes);
+  void on_claim_failed(const error& why, bool served_line);
+
+  std::uint64_t read_on_ = 0;  // The connection on which the head and the tail were read.
+  result<node> head_ = error(errc::no_node);
+  std::string notes_;                 // The data of `workers`; see add_notes().
+  std::optional<queue_ends> known_;   // The head as this worker's latest claim has left it, and the tail before that.
+  std::array<bool, 2> watches_ = {};  // On the head, and on the tail.
+  int conflicts_ = 0;
+  const std::shared_ptr<bool> is_sweeping_ = std::make_shared<bool>(false);  // For calls that do not wait.
+  bool has_competitor_ = false;  // Another client has written the head after this worker's latest claim.
+  bool serves_alone_ = false;    // Until this worker leaves the line.
+  bool defers_retries_ = false;  // A timer runs until the next read of the head.
+  bool has_warned_of_counter_ = false;
+};
+
+}  // namespace zkr::recipes::tasks

@@ -1,0 +1,203 @@
+#include "recipes/work_queue/worker_registration.hpp"
+
+#include <utility>
+
+namespace zkr::recipes::tasks {
+
+void worker_registration::begin_step(std::string_view state) {
+  busy_ = true;
+  go_on(state);
+}
+
+bool worker_registration::prepare() {
+  kept_ = {};
+  if (worker_is_gone_) forget_worker();
+  if (std::exchange(may_have_strays_, false) && !worker_path_.empty()) {
+    clear_strays();
+  } else if (worker_path_.empty() && !waiting_.empty()) {
+    register_worker();
+  }
+  return busy_;
+}
+
+void worker_registration::repair_queue(const std::string& missing) {
+  go_on("repairing");
+  repair(missing);
+}
+
+// ---- the worker's znode ----
+
+void worker_registration::register_worker() {
+  constexpr std::size_t key_length = 16;
+  begin_step("registering");
+  key_ = uuid();
+  std::erase(key_, '-');
+  key_.erase(0, key_.size() - key_length);
+  create_once({at().workers + '/' + key_ + '-', options().id, mode(create_mode::ephemeral_sequential)},
+              [this](settled<created> made) {
+                if (!made) return made.is(errc::no_node) ? repair_queue(at().workers) : on_rejected(made.error());
+                worker_path_ = made->path;
+                worker_version_ = made->stat.version;
+                followed_ = std::make_shared<open_assignments>();
+                start_sweeper(setup_, worker_path_, session_id(), memory_, helpers_.get_token());
+                watch_worker(worker_path_);
+                step_done();
+              });
+}
+
+/// Without its znode a worker has no sweeper, so it must not wait for a claim to find out.
+void worker_registration::watch_worker(const std::string& own) {
+  if (own != worker_path_) return;
+  const auto on_read = [this, own](settled<node> found) {
+    if (own != worker_path_ || !found.is(errc::no_node)) return;
+    worker_is_gone_ = true;
+    resume();
+  };
+  ask(read_node{own, true}, on_read, [this, own] { watch_worker(own); });
+}
+
+void worker_registration::read_own_version() {
+  ask(check_exists{worker_path_}, [this](settled<stat_t> own) {  // The sweeper writes this znode too.
+    if (own) worker_version_ = own->version;
+    if (own.is(errc::no_node)) forget_worker();
+    step_done();
+  });
+}
+
+void worker_registration::forget_worker() {
+  std::exchange(helpers_, {}).request_stop();
+  worker_path_.clear();
+  worker_is_gone_ = false;
+  for (const auto& call : waiting_) call->has_swept = false;  // The sweep may have been cut short.
+  leave_line();
+}
+
+/// At a quota, workers that cannot claim a task give their own znodes up in turn, which makes room for the claims of others.
+void worker_registration::on_rejected(const error& why) {
+  // After this many rejections in a row, the worker reports the quota, and calls that do not wait fail.
+  constexpr int reported_rejections = 4;
+  constexpr int most_rejections = 20;
+  if (why.code() != errc::quota_exceeded) return fail_calls(why);
+  go_on("lacking_room");
+  const auto full = own_error(errc::quota_exceeded,
+                              "a hard quota leaves no room for a worker's znode and its claim, so the worker waits; "
+                              "discard dead letters, stop some workers, or raise the quota");
+  if (++rejections_ == reported_rejections) report(full);
+  for (const auto& call : std::exchange(waiting_, {})) {
+    call->waits || rejections_ < most_rejections ? waiting_.push_back(call) : call->done(full);
+  }
+  kept_ = {};
+  leave_line();
+  if (rejections_ % 2 == 0 && !worker_path_.empty() && shared_->attended.empty()) {
+    discard(worker_path_);
+    forget_worker();
+  }
+  after(std::chrono::milliseconds(100 + random_number(setup_->client) % 400), [this] { step_done(); });
+}
+
+void worker_registration::sweep(handler<void> done) {
+  sweep_once(setup_, worker_path_, session_id(), memory_, std::move(done), helpers_.get_token());
+}
+
+void worker_registration::follow(const std::vector<assignment>& made) {
+  for (const auto& one : made) followed_->all.push_back({one.tasks, now()});
+  if (made.empty() || std::exchange(followed_->has_machine, true)) return;
+  start_recall(setup_, worker_path_, session_id(), followed_, helpers_.get_token());
+}
+
+// ---- strays ----
+
+/// No other client gives up what a living worker owns. A backup can contain a place, an assignment or a claim that the worker
+/// does not use, and a place can be served just before it is withdrawn.
+void worker_registration::clear_strays() {
+  begin_step("clearing");
+  ask(list_children{at().idle}, [this](settled<child_list> line) {
+    if (!line) return;
+    for (const auto& name : line->names) {
+      const auto place = at().idle + '/' + name;
+      if (name.starts_with(key_ + '.') && place != place_) withdraw(place);
+    }
+  });
+  ask_behind(list_children{at().taken}, [this](settled<child_list> claims) {
+    if (!claims && !claims.is(errc::no_node)) after(pause_after_rejection, &worker_registration::suspect_strays);
+    for (const auto& claim : own_names(claims)) {
+      if (shared_->attended.contains(claim.text()) || (!place_.empty() && claim.serial == place_serial_)) continue;
+      give_up(claim);
+    }
+    step_done();
+  });
+}
+
+void worker_registration::suspect_strays() {
+  may_have_strays_ = true;
+  resume();
+}
+
+std::vector<claim_name> worker_registration::own_names(settled<child_list> taken) const {
+  std::vector<claim_name> own;
+  if (!taken) return own;
+  for (const auto& name : taken->names) {
+    auto claim = name.ends_with(key_) ? claim_name::parse(name) : std::nullopt;
+    if (claim && claim->worker == key_) own.push_back(*std::move(claim));
+  }
+  return own;
+}
+
+/// The name of a claim includes its attempt, and that of an assignment does not.
+void worker_registration::give_up(const claim_name& unused) {
+  end_attempt(
+      {unused, {is_assignment(unused) ? after_failure::retry : after_failure::put_back, {}, false}, 0, worker_path_});
+}
+
+void worker_registration::end_attempt(const failed_claim& one) {
+  store_failure(one, [this, one](const std::optional<error>& problem, bool is_gone) {
+    if (is_gone && is_assignment(one.name)) suspect_strays();  // A late copy may have replaced it by a claim.
+    if (!is_gone && problem->code() != errc::no_node) after(pause_after_rejection, [this, one] { end_attempt(one); });
+  });
+}
+
+void worker_registration::leave_line() {
+  if (const auto place = forget_place(); !place.empty()) withdraw(place);
+  keep_warm(false);
+}
+
+void worker_registration::withdraw(const std::string& place) {
+  if (!withdrawing_.insert(place).second) return;
+  send_write(remove_node{place}, late_copy::use_new_name(place), [this, place](settled<no_data> removed) {
+    withdrawing_.erase(place);
+    if (removed.is(errc::no_node)) return suspect_strays();
+    if (!removed) discard(place);
+  });
+}
+
+// ---- events ----
+
+void worker_registration::forget_session() {
+  kept_ = {};
+  forget_place();
+  withdrawing_.clear();
+  shared_->failures.restart_wait();
+  forget_worker();
+}
+
+/// The server may have been restored from a backup, and no watch reports that a znode has become older.
+void worker_registration::on_reconnected() {
+  shared_->failures.restart_wait();
+  suspect_strays();
+}
+
+void worker_registration::on_cancel() {
+  if (!worker_path_.empty()) discard(worker_path_);
+  if (!place_.empty()) discard(forget_place());
+  for (const auto& place : withdrawing_) discard(place);
+  forget_worker();
+  end();
+}
+
+void worker_registration::on_end() {
+  helpers_.request_stop();
+  kept_ = {};
+  line_machine::on_end();
+}
+
+}  // namespace zkr::recipes::tasks

@@ -119,8 +119,8 @@ void single_tasks(crowd& run) {
 
 /// Puts tasks for `size` processes of the tool.
 void backlog(crowd& run) {
-  put_directly(run, 10 * run.size);
-  run.finish(10 * run.size);
+  put_directly(run, 20 * run.size);
+  run.finish(20 * run.size);
 }
 
 void dead_letters(crowd& run) {

@@ -181,7 +181,7 @@ void head_claims::claim(queue_ends advanced) {
 }
 
 /// Adds the writes that concern other workers. @return false if there are none.
-bool head_claims::serve_line(transaction& writes) {
+bool head_claims::serve_line(transaction& writes) const {
   const auto before = writes.operations().size();
   add_assignments(writes, *setup_, assigned_);
   if (!assigned_.empty() && needs_notes(taken_count_)) writes.set(at().workers, add_notes(assigned_, notes_));

@@ -57,7 +57,7 @@ class head_claims : public claim_delivery {
   void choose(queue_ends& ends, bool defers);
   void on_nothing_ready(bool defers);
   void claim(queue_ends advanced);
-  [[nodiscard]] bool serve_line(transaction& writes);
+  [[nodiscard]] bool serve_line(transaction& writes) const;
   void on_claim_failed(const error& why, bool served_line);
 
   std::uint64_t read_on_ = 0;  // The connection on which the head and the tail were read.

@@ -177,6 +177,15 @@ class queue(tool_test):
         self.assertEqual(self.drain("--", "printenv", "ZKR_TASK_ATTEMPT").stdout, b"2\n")
         self.assertFalse(alive(command))
 
+    def test_until_empty_needs_no_help_from_a_stopped_worker_that_is_oldest_and_first(self):
+        stopped = self.elect("work", "/q", "--", "true", verb="queue", session_ms=60000)
+        wait_until(lambda: b"idle_workers  1" in self.zkr("queue", "status", "/q").stdout, "the worker to wait")
+        stopped.send(signal.SIGSTOP)
+        self.succeeds("queue", "put", "/q", "a")
+        self.assertEqual(self.drain("--", "sh", "-c", "echo $ZKR_TASK_ATTEMPT; test $ZKR_TASK_ATTEMPT = 2").stdout, b"1\n2\n")
+        self.assertEqual(self.status()["workers"], 1, "its session has not expired")
+        stopped.send(signal.SIGCONT)
+
     def test_an_idle_worker_is_listed_and_exits_after_its_tasks(self):
         worker = self.elect("work", "/q", "--id", "bob", "--max-tasks", "1", "--", "cat", verb="queue")
         wait_until(lambda: b"bob" in self.zkr("who", "/q").stdout, "the worker to wait")

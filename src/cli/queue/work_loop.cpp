@@ -30,6 +30,7 @@ class work_loop final : public command_loop {
  private:
   /// How often --until-empty checks whether other workers have finished the remaining tasks.
   static constexpr duration empty_poll = 200ms;
+  static constexpr duration backlog_poll = 1s;  ///< The same while tasks are ready.
   /// After this many checks it calls try_take() once, which does the work of a paused sweeper, and fails at a full quota.
   static constexpr int polls_per_try = 10;
 
@@ -80,7 +81,7 @@ class work_loop final : public command_loop {
     if (!taking_) return;
     taking_->is_empty = now && now->stored <= now->dead;
     if (taking_->is_empty || !now || ++taking_->polls == polls_per_try) return (void)taking_->cancel.request_stop();
-    look_again_at_ = boot_clock::now() + empty_poll;
+    look_again_at_ = boot_clock::now() + (now->ready == 0 ? empty_poll : backlog_poll);
   }
 
   void on_take_ended(result<claimed_task> taken) {

@@ -9,6 +9,8 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::StartsWith;
 
+struct any_problem_expected : observer {};
+
 struct workers : crowd {
   using crowd::crowd;
   workers(const workers&) = delete;
@@ -239,7 +241,7 @@ TEST(many_workers, a_task_that_crashes_its_workers_makes_no_dead_letter_of_those
       ASSERT_TRUE(at.put(at.admin, 16));
       member* worker = nullptr;
       while (at.below("tasks").size() > 1 || at.below("dead").empty()) {
-        if (worker == nullptr) worker = &at.add(options, {.observer = std::make_shared<observer>()});
+        if (worker == nullptr) worker = &at.add(options, {.observer = std::make_shared<any_problem_expected>()});
         auto tasks = wait_for<std::vector<claimed_task>>(
             at.world, [&](auto done) { worker->queue.async_take_many(16, std::move(done), {.timeout = 2s}); });
         ASSERT_LE(at.below("dead").size(), 1U) << attempts << ' ' << fatal;

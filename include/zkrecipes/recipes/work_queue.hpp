@@ -238,6 +238,7 @@ class work_queue {
   void async_take(handler<claimed_task> done, call_options wait = {});
 
   /// Waits for at least one task, and claims up to `most` in one transaction. Each task has its own claim.
+  /// A task that has failed before comes alone in its last attempt.
   ///
   /// @par Errors
   /// The errors of take(), and `invalid_argument` unless `most` is from 1 to max_take_batch.

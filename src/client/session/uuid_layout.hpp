@@ -26,10 +26,10 @@ inline constexpr std::size_t length = 36;
 inline constexpr field client_mark{8, 11};
 
 /// In a random UUID, the group `f` starts with 8, 9, a or b. A recipe starts it with `e` to say something: a contender
-/// that it announces itself (lock_markers.hpp), and the configuration store that `number` is set.
+/// that it announces itself (lock_markers.hpp), and the configuration store or a `reserve` that `number` is set.
 inline constexpr field flags{19, 4};
 
-/// The configuration store writes the generation into the group `n`, in hexadecimal.
+/// The configuration store writes the generation into the group `n`, in hexadecimal. A `reserve` begins it with its key.
 inline constexpr field number{24, 12};
 
 static_assert(client_mark.end() <= flags.at && flags.end() <= number.at && number.end() == length);

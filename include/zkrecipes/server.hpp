@@ -257,10 +257,10 @@ class server {
   ///
   /// After an error, nothing has changed, except that sessions may have expired during the wait.
   result<std::int64_t> restore(std::string_view snapshot, restore_wait wait = restore_wait::for_leases);
-  /// Checks whether a caller of the AdminServer API may take or restore a snapshot. That requires all permissions on
-  /// the root znode.
+  /// Checks whether a caller of the AdminServer API may take or restore a snapshot. Only the superuser may; see
+  /// server_options::super_digest.
   ///
-  /// @param authorization The value of the HTTP `Authorization` header: `digest USER:PASSWORD` or `ip`.
+  /// @param authorization The value of the HTTP `Authorization` header: `digest USER:PASSWORD`.
   /// @param address The caller's IP address.
   /// @return `ok`, `auth_failed` or `no_auth`.
   [[nodiscard]] errc may_do_all(std::string_view authorization, std::string_view address) const;

@@ -7,6 +7,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <type_traits>
 #include <utility>
@@ -16,6 +17,9 @@
 #include "zkrecipes/recipes/machine.hpp"
 
 namespace zkr {
+
+template <typename Change>
+class async_stream;
 
 namespace detail {
 
@@ -42,19 +46,26 @@ class stream_state : public std::enable_shared_from_this<stream_state<Change>> {
       const std::scoped_lock lock(mutex_);
       over_ = true;
       latest_.reset();
+      delivered_.reset();
       wake = std::exchange(wake_, nullptr);
     }
     if (wake) wake({});
   }
 
-  void next(handler<Change> done, const call_options& wait) {
+  /// @param discards If it is stopped before the next call, the caller may have dropped this call's result.
+  void next(handler<Change> done, const call_options& wait, std::stop_token discards = {}) {
     if (origin_.inherited()) return done(error(errc::closed, "next", path_));
     bool busy = false;
     std::uint64_t turn = 0;
     {
       const std::scoped_lock lock(mutex_);
       busy = std::exchange(asked_, true);
-      if (!busy) turn = ++turn_;
+      if (!busy) {
+        turn = ++turn_;
+        if (!latest_ && discards_.stop_requested()) latest_ = std::move(delivered_);
+        delivered_.reset();
+        discards_ = std::move(discards);
+      }
     }
     if (busy) return done(error(errc::invalid_state, "next", path_, "another call to next is already waiting"));
     recipes::limit(
@@ -94,6 +105,8 @@ class stream_state : public std::enable_shared_from_this<stream_state<Change>> {
     // A state that arrived in the meantime is kept for the next call.
     if (!how) return how.error();
     if (!latest_) return error(errc::closed, "next", path_);
+    if (discards_.stop_requested()) return error(errc::cancelled, "next", path_);
+    if (discards_.stop_possible()) delivered_ = latest_;
     result<Change> taken = *std::move(latest_);
     latest_.reset();
     return taken;
@@ -105,6 +118,8 @@ class stream_state : public std::enable_shared_from_this<stream_state<Change>> {
   std::mutex mutex_;
   // Guarded by mutex_:
   std::optional<Change> latest_;
+  std::optional<Change> delivered_;  ///< The result of the last call, if `discards_` can still put it back.
+  std::stop_token discards_;
   handler<void> wake_;
   bool asked_ = false;
   std::uint64_t turn_ = 0;  ///< Counts the calls, to tell them apart.
@@ -165,13 +180,7 @@ class [[nodiscard]] watch_stream {
   /// - `timed_out`, `cancelled`: no new state arrived before the wait ended.
   /// - `closed`: the client was closed or the stream was cancelled.
   /// - `invalid_state`: another call is already waiting.
-  void async_next(handler<Change> done, call_options wait = {}) {
-    if (state_) {
-      state_->next(recipes::on_handlers(state_->client(), std::move(done)), wait);
-    } else if (done) {
-      done(error(errc::closed, "next"));
-    }
-  }
+  void async_next(handler<Change> done, call_options wait = {}) { start_next(std::move(done), wait, {}); }
   /// Waits for the next state and returns it.
   ///
   /// @par Errors
@@ -188,6 +197,16 @@ class [[nodiscard]] watch_stream {
   }
 
  private:
+  friend class async_stream<Change>;
+
+  void start_next(handler<Change> done, const call_options& wait, std::stop_token discards) {
+    if (state_) {
+      state_->next(recipes::on_handlers(state_->client(), std::move(done)), wait, std::move(discards));
+    } else if (done) {
+      done(error(errc::closed, "next"));
+    }
+  }
+
   std::shared_ptr<detail::stream_state<Change>> state_;
   subscription watching_;
 };

@@ -9,6 +9,7 @@
 
 #include "core/ascii.hpp"
 #include "recipes/broker_registry/broker_record.hpp"
+#include "recipes/common/registration/endpoints.hpp"
 
 namespace zkr {
 namespace {
@@ -184,11 +185,12 @@ std::string to_json(const broker_info& broker, const incarnation& of) {
 std::string with_defaults(std::string data, const std::string& host, std::int64_t timestamp) {
   const auto broker = parse_broker(data);
   if (!broker) return data;
-  const auto lacks_host = [](const broker_endpoint& one) { return one.host.empty(); };
+  const auto lacks_host = [](const broker_endpoint& one) { return names_no_host(one.host); };
   if (broker->timestamp != 0 && std::ranges::none_of(broker->endpoints, lacks_host)) return data;
   auto all = json::parse(data);  // It may have fields that broker_info lacks.
   if (broker->timestamp == 0) all["timestamp"] = std::to_string(timestamp);
-  if (const auto top = all.find("host"); top != all.end() && top->is_string() && text(all, "host").empty()) *top = host;
+  if (const auto top = all.find("host"); top != all.end() && top->is_string() && names_no_host(text(all, "host")))
+    *top = host;
   for (std::size_t i = 0; i < broker->endpoints.size(); ++i) {
     auto one = broker->endpoints[i];
     if (!lacks_host(one)) continue;

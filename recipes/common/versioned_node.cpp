@@ -61,8 +61,9 @@ void versioned_node::async_try_write(std::string data, const stat_t& seen, handl
 result<node> versioned_node::update(change how, update_kind kind, call_options wait) {
   if (auto refusal = why_refused()) return *std::move(refusal);
   if (!wait.timeout) wait.timeout = default_timeout;
-  // In the queue, reads would wait for each other and for writes.
-  if (!settings_.merges || kind == update_kind::read) return update_here(how, kind, std::move(wait));
+  // In the queue, a read would wait for the calls of other threads. It only has to follow asynchronous writes.
+  if (!settings_.merges || (kind == update_kind::read && async_writes_ == 0))
+    return update_here(how, kind, std::move(wait));
   return block_on<node>(client_, settings_.recipe,
                         [&](handler<node> done) { updates_->add(std::move(how), kind, std::move(done), wait); });
 }
@@ -106,6 +107,13 @@ void versioned_node::async_update(change how, update_kind kind, handler<node> do
   done = on_handlers(client_, std::move(done));
   if (auto refusal = why_refused()) return done(*std::move(refusal));
   if (!wait.timeout) wait.timeout = default_timeout;
+  if (kind != update_kind::read) {
+    ++async_writes_;
+    done = [this, done = std::move(done)](result<node> end) mutable {
+      --async_writes_;
+      done(std::move(end));
+    };
+  }
   updates_->add(std::move(how), kind, std::move(done), wait);
 }
 

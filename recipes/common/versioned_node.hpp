@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <string>
@@ -70,6 +71,7 @@ class versioned_node : public std::enable_shared_from_this<versioned_node> {
   const versioned_node_settings settings_;
   const std::shared_ptr<receipts> receipts_;
   contention races_;
+  std::atomic<std::size_t> async_writes_ = 0;  ///< The unfinished calls of async_update() that may write.
   const std::unique_ptr<update_queue> updates_;
 };
 

@@ -46,7 +46,7 @@ result<persistent_node_options> node_of(const operations& client, const service_
                                         service_instance& instance) {
   if (instance.id.empty()) instance.id = recipes::random_uuid(client);
   if (instance.id.empty()) return error(errc::closed, discovery_recipe, options.base_path);  // There is no client.
-  if (instance.address.empty()) instance.address = recipes::this_host_name();
+  if (recipes::names_no_host(instance.address)) instance.address = recipes::this_host_name();
   if (instance.registration_time == 0)
     instance.registration_time = recipes::wall_clock_now(client).time_since_epoch().count();
   auto path = path_of(options, instance.name, instance.id);

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "core/ascii.hpp"
+#include "recipes/common/registration/endpoints.hpp"
 
 namespace zkr {
 namespace {
@@ -224,6 +225,8 @@ std::string recipes::with_defaults(std::string data, const service_instance& reg
     has_changed = true;
   };
   fill("id", "", registered.id);
+  const auto* address = present(*all, "address");
+  if (address != nullptr && address->is_string() && names_no_host(address->get<std::string>())) (*all)["address"] = "";
   fill("address", "", registered.address);
   fill("registrationTimeUTC", 0, registered.registration_time);
   if (!has_changed) return data;

@@ -3,16 +3,19 @@
 #include <fmt/format.h>
 #include <limits.h>
 #include <poll.h>
+#include <signal.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <chrono>
 #include <mutex>
 #include <string>
 
 #include "core/duration_text.hpp"
 #include "core/per_process.hpp"
+#include "core/thread.hpp"
 
 namespace zkr::detail {
 
@@ -33,18 +36,26 @@ std::string log_value(std::string_view text) {
   return quoted + '"';
 }
 
-namespace {
-
-/// In one write: lines of several threads stay whole. @return false where it would have to wait.
-bool try_write(std::string line) {
+bool write_to_stderr(std::string line) {
   // What poll promises of a pipe.
   if (line.size() > PIPE_BUF) line.replace(PIPE_BUF - 1, std::string::npos, "\n");
   pollfd out{STDERR_FILENO, POLLOUT, 0};
   if (::poll(&out, 1, 0) == 0) return false;
-  // Where it is closed, there is nobody to tell.
-  static_cast<void>(!::write(STDERR_FILENO, line.data(), line.size()));
+  const signals_blocked during_write;  // A terminal does not even send SIGTTOU then.
+  sigset_t earlier;
+  ::sigpending(&earlier);
+  if (::write(STDERR_FILENO, line.data(), line.size()) >= 0 || (errno != EPIPE && errno != EFBIG)) return true;
+  // Discard the signal that this write has raised, unless it has merged with one that belongs to the program.
+  const int number = errno == EPIPE ? SIGPIPE : SIGXFSZ;
+  sigset_t raised;
+  sigemptyset(&raised);
+  sigaddset(&raised, number);
+  const timespec no_wait{};
+  if (sigismember(&earlier, number) == 0) ::sigtimedwait(&raised, nullptr, &no_wait);
   return true;
 }
+
+namespace {
 
 /// "2026-01-31T23:59:59.999Z info event=...".
 std::string dated(log_level level, std::string_view text) {
@@ -66,8 +77,8 @@ void write_log_line(log_level level, std::string_view text) {
   const std::scoped_lock lock(ours.mutex);
   auto& lost = ours.lost;
   const auto number = [&lost] { return fmt::format("event=log_lines_lost count={}", lost); };
-  if (lost != 0 && try_write(dated(log_level::warning, number()))) lost = 0;
-  if (lost != 0 || !try_write(dated(level, text))) ++lost;
+  if (lost != 0 && write_to_stderr(dated(log_level::warning, number()))) lost = 0;
+  if (lost != 0 || !write_to_stderr(dated(level, text))) ++lost;
 }
 
 }  // namespace zkr::detail

@@ -14,6 +14,9 @@ namespace zkr::detail {
 /// As it is where that is plain; else in quotes, with escapes for quotes, backslashes, and all but printable ASCII: so
 /// that it makes neither another pair nor another line.
 [[nodiscard]] std::string log_value(std::string_view text);
+/// Writes a line, which must end in a line feed, to standard error in one piece. It neither waits nor raises a signal, on
+/// any thread, so all of the library's output goes through it. Returns false if it would have had to wait.
+bool write_to_stderr(std::string line);
 /// Puts the time and the level in front, and writes the line on standard error at once. A pipe that nobody reads stops
 /// nobody: lines that it does not take are counted, and the next one that is taken comes behind their number.
 ///

@@ -11,7 +11,7 @@
 namespace zkr::detail {
 
 inline constexpr const char* nul_byte_message =
-    "the file contains a NUL byte, so it is UTF-16 or is not text; save it as UTF-8";
+    "the file contains a NUL byte; it must be UTF-8 text, and not UTF-16, compressed or binary";
 
 /// Returns the text of a file with line feeds. CRLF and CR become LF. Byte order marks are removed from the start
 /// of every line, because joining two files leaves one there. Bytes that are not UTF-8 stay unchanged.

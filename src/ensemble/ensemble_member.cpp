@@ -249,6 +249,26 @@ bool ensemble_member::has_snapshot() const {
   return false;
 }
 
+bool ensemble_member::lacks_data_directory() const {
+  std::error_code none;
+  return !data_.empty() && !fs::exists(data_ / "myid", none) && !fs::exists(data_ / "version-2", none) && !none;
+}
+
+bool ensemble_member::has_lost_logs() const {
+  std::error_code none;
+  return !data_log_.empty() && has_snapshot() && !fs::exists(data_log_ / "version-2", none) && !none;
+}
+
+result<void> ensemble_member::set_initialize_file(bool exists) const {
+  for (const fs::path& directory : {data_, data_log_}) {
+    std::error_code bad;
+    if (!directory.empty()) fs::remove(directory / initialize_file().filename(), bad);
+    if (bad) return failed(directory / initialize_file().filename(), bad.message());
+  }
+  if (exists && !write_file(initialize_file(), "")) return failed(initialize_file(), "cannot write the file");
+  return {};
+}
+
 result<void> ensemble_member::prepare_directories() const {
   // Apache ZooKeeper would create directories that every user can read.
   const bool creates = detail::ascii_lower(config_.value("datadir.autocreate")) != "false";

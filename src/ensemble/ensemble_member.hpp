@@ -89,6 +89,14 @@ class ensemble_member {
   /// Whether it has any snapshot. A server writes one as soon as it may vote.
   [[nodiscard]] bool has_snapshot() const;
   [[nodiscard]] std::filesystem::path initialize_file() const { return data_ / "initialize"; }
+  /// Creates or deletes the file that lets the server vote without data at its next start.
+  ///
+  /// @par Errors  io_error.
+  [[nodiscard]] result<void> set_initialize_file(bool exists) const;
+  /// Whether its dataDir is missing, or is an empty mount point.
+  [[nodiscard]] bool lacks_data_directory() const;
+  /// Whether it has a snapshot, but its dataLogDir lacks the directory that a server creates before its first snapshot.
+  [[nodiscard]] bool has_lost_logs() const;
   /// Whether its data directory or one of its configuration files is missing.
   [[nodiscard]] bool lost() const;
   /// Recreates the configuration files and data/myid, but no data.

@@ -193,14 +193,8 @@ errc server::may_do_all(std::string_view authorization, std::string_view address
     const processor& core = impl_->core;
     const auto who = authenticate(scheme, credentials, address, core.options().super_digest);
     if (!who || who->empty()) return errc::auth_failed;
-    // The root is open by default, so that says nothing about the znodes below it.
-    acl_list root = core.state().acl_of(core.state().nodes().root());
-    std::erase_if(root, [](const acl_entry& entry) { return entry.scheme == "world"; });
-    root.push_back({0, "world", "anyone"});  // An empty list would permit everything.
-    for (std::int32_t right = 1; right <= perms::all; right *= 2) {
-      if (!permits(root, right, *who)) return errc::no_auth;
-    }
-    return errc::ok;
+    // No ACL counts, because any client can add itself to that of a new root. Only the superuser passes this one.
+    return permits({{0, "world", "anyone"}}, perms::all, *who) ? errc::ok : errc::no_auth;
   });
 }
 

@@ -9,9 +9,11 @@
 #include <algorithm>
 #include <cstdlib>
 #include <cstring>
+#include <filesystem>
 #include <optional>
 #include <string_view>
 
+#include "core/ascii.hpp"
 #include "tls/pem_file.hpp"
 
 namespace zkr::tls {
@@ -59,7 +61,32 @@ int verify_with_intermediates(X509_STORE_CTX* first, void* /*unused*/) {
   return verified ? 1 : 0;
 }
 
-int accept_missing_crl(int is_valid, X509_STORE_CTX* check) {
+/// Finds the CRLs for the current certificate. The trust anchor has none: the scope of its own list need not include it.
+STACK_OF(X509_CRL) * find_crls(const X509_STORE_CTX* check, const X509_NAME* issuer) {
+  const bool is_anchor = X509_STORE_CTX_get_error_depth(check) == sk_X509_num(X509_STORE_CTX_get0_chain(check)) - 1;
+  return is_anchor ? nullptr : X509_STORE_CTX_get1_crls(check, issuer);
+}
+
+/// X509_V_FLAG_USE_DELTAS would read only one delta CRL, and only if the certificate or the base CRL points to it.
+bool is_on_delta_crl(const X509_STORE_CTX* check) {
+  X509* const certificate = X509_STORE_CTX_get_current_cert(check);
+  auto* const lists = find_crls(check, X509_get_issuer_name(certificate));
+  bool found = false;
+  for (int i = 0; i < sk_X509_CRL_num(lists) && !found; ++i) {
+    X509_CRL* const list = sk_X509_CRL_value(lists, i);
+    found =
+        X509_CRL_get_ext_by_NID(list, NID_delta_crl, -1) >= 0 && X509_CRL_get0_by_cert(list, nullptr, certificate) == 1;
+  }
+  sk_X509_CRL_pop_free(lists, X509_CRL_free);
+  return found;
+}
+
+/// OpenSSL calls this for each error, and at last for each certificate that it has found valid.
+int amend_crl_verdict(int is_valid, X509_STORE_CTX* check) {
+  if (is_valid != 0 && is_on_delta_crl(check)) {
+    X509_STORE_CTX_set_error(check, X509_V_ERR_CERT_REVOKED);
+    return 0;
+  }
   if (is_valid != 0 || X509_STORE_CTX_get_error(check) != X509_V_ERR_UNABLE_TO_GET_CRL) return is_valid;
   X509_STORE_CTX_set_error(check, X509_V_OK);
   return 1;
@@ -68,8 +95,10 @@ int accept_missing_crl(int is_valid, X509_STORE_CTX* check) {
 /// Checks each certificate of a chain against the CRL of its issuer, if the store has one. OpenSSL alone would require a
 /// CRL of every CA, and so reject all certificates of a second CA that publishes none.
 void obey_revocation_lists(X509_STORE* store) {
-  X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
-  X509_STORE_set_verify_cb(store, accept_missing_crl);
+  // Without extended support, OpenSSL takes a delta CRL for a newer complete one.
+  X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL | X509_V_FLAG_EXTENDED_CRL_SUPPORT);
+  X509_STORE_set_lookup_crls(store, find_crls);
+  X509_STORE_set_verify_cb(store, amend_crl_verdict);
 }
 
 owned<BIO> reader_of(const std::string& text) {
@@ -173,11 +202,18 @@ std::string last_error() {
 std::vector<context::stamp> context::look_at_files() const {
   std::vector<stamp> found;
   const tls_options& files = how_.files;
-  for (const std::string* file : {&files.ca_file, &files.ca_folder, &files.certificate_file, &files.key_file}) {
+  const auto look_at = [&found](const std::string& file) {
     struct stat seen {};
-    if (!file->empty()) static_cast<void>(::stat(file->c_str(), &seen));
+    if (!file.empty()) static_cast<void>(::stat(file.c_str(), &seen));
     constexpr std::int64_t second = 1'000'000'000;
-    found.push_back({*file, seen.st_mtim.tv_sec * second + seen.st_mtim.tv_nsec, seen.st_size});
+    found.push_back({file, seen.st_mtim.tv_sec * second + seen.st_mtim.tv_nsec, seen.st_size});
+  };
+  for (const std::string* file : {&files.ca_file, &files.certificate_file, &files.key_file}) look_at(*file);
+  // OpenSSL reads each file of these directories only once, and overwriting a file does not change its directory.
+  for (const std::string_view directory : detail::split(files.ca_folder, ":")) {
+    std::error_code none;
+    for (std::filesystem::directory_iterator one(directory, none); !none && one != end(one); one.increment(none))
+      look_at(one->path());
   }
   return found;
 }

@@ -17,6 +17,7 @@ enum class notice : std::uint8_t {
   lookup_failed,        ///< The lookup of a host name has failed, and had not failed in this way just before.
   awaits_confirmation,  ///< The transport waits for a second server to resume a new session.
   other_protocol,       ///< A port has answered, but not in ZooKeeper's protocol.
+  tls_failed,           ///< A TLS handshake has failed, for example because a certificate was rejected.
 };
 
 }  // namespace zkr::transport

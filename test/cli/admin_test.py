@@ -223,23 +223,22 @@ class all_data(admin_test):
             saved = answer.read()
             self.assertEqual(int(answer.headers["snapshot_size"]), len(saved))
             self.assertRegex(answer.headers["last_zxid"], "^0x[0-9a-f]+$")
-        self.serve("--admin", "0", "--data", str(self.folder / "data"))
+        self.serve("--admin", "0", "--data", str(self.folder / "data"), "--super-digest", SUPER_DIGEST)
         self.succeeds("create", "/former")
-        self.succeeds("acl", "set", "/", "ip:127.0.0.1:cdrwa")
-        status, said = self.get(f"{self.url}/restore", "POST", saved, "ip")
+        status, said = self.get(f"{self.url}/restore", "POST", saved, SUPER)
         self.assertEqual((status, json.loads(said)["error"]), (200, None), said)
         self.assertEqual(self.succeeds("ls", "/"), "large-0\nlarge-1\nlarge-2\nzookeeper\n")
 
-    def test_is_for_those_who_have_every_right_on_the_root(self):
-        self.serve("--admin", "0")
+    def test_is_only_for_the_superuser_even_if_the_root_names_the_caller(self):
+        self.serve("--admin", "0", "--super-digest", SUPER_DIGEST)
         hashed = base64.b64encode(hashlib.sha1(b"boss:secret").digest()).decode()
         session = connection(self.env["ZKR_SERVERS"])
-        entries = acl([(1, b"world", b"anyone"), (31, b"digest", f"boss:{hashed}".encode())])
+        entries = acl([(1, b"world", b"anyone"), (31, b"digest", f"boss:{hashed}".encode()), (31, b"ip", b"127.0.0.1")])
         ((code, _),) = session.call_all([(7, string("/") + entries + struct.pack(">i", -1))])
         self.assertEqual(code, 0)
         session.close()
         for who, status in [(None, 401), ("digest", 401), ("sasl boss", 401), ("digest boss:guess", 403), ("ip", 403),
-                            ("digest boss:secret", 200)]:
+                            ("digest boss:secret", 403), (SUPER, 200)]:
             self.assertEqual(self.get(f"{self.url}/snapshot", who=who)[0], status, who)
             status = 400 if status == 200 else status
             for size in (1, 100_000):  # the latter is refused before it is read

@@ -52,7 +52,7 @@ class config_test(tool_test):
         self.assertEqual(self.config("set", "a=2", "--expect", "1"), "generation 2\n~ a=2\n")
 
     def test_history_and_rollback(self):
-        self.fails(1, "no configuration has been published", "config", "history", PATH)
+        self.assertEqual((self.config("history"), json.loads(self.config("history", "--json"))), ("", []))
         self.publish("a=1\n")
         self.publish("a=2\n")
         said = self.config("rollback", "1", "--json")
@@ -86,7 +86,7 @@ class config_test(tool_test):
                            ("a=1\na=2\n", "line 2: the key appears more than once")]:
             self.fails(1, says, "config", "publish", PATH, data=text.encode())
         self.fails(1, "cannot read /nowhere", "config", "publish", PATH, "/nowhere")
-        self.fails(1, "no configuration has been published", "config", "history", PATH)
+        self.assertEqual((self.config("history"), json.loads(self.config("history", "--json"))), ("", []))
 
     def test_a_windows_path_is_published_whole_or_not_at_all(self):
         for name, path in ("a.conf", r"C:\new\report"), ("a.properties", r"C:\temp\new"), ("a.properties", r"D:\data"):
@@ -96,6 +96,11 @@ class config_test(tool_test):
             (self.folder / name).write_text(f"dir={path}\n")
             self.succeeds("config", "publish", PATH, self.folder / name)
             self.assertEqual(self.config("get"), "dir=C:\\\\new\n")
+
+    def test_many_windows_paths_take_linear_time(self):
+        lines = [f"a{n}=x\n" for n in range(100_000)] + [f"b{n}=C:\\x5c\n" for n in range(100_000)] + ["c=D:\\new\n"]
+        (self.folder / "a.conf").write_text("".join(lines))
+        self.fails(1, "line 200001", "config", "publish", PATH, self.folder / "a.conf")
 
     def test_a_comment_after_a_value_is_named_as_the_cause(self):
         for text in b"host = a # main\n", b'host = "a"\n':
@@ -119,7 +124,7 @@ class config_test(tool_test):
         for data in (b"\xef\xbb\xbf" + clean.encode(), clean.replace("\n", "\r\n").encode(),
                      clean.replace("\n", "\r").encode(), printed.encode(), clean.replace("\n", "\n  \n").encode()):
             self.assertEqual(self.config("publish", data=data), "generation 1\n", data)
-        self.fails(1, "save it as UTF-8", "config", "publish", PATH, data=clean.encode("utf-16"))
+        self.fails(1, "must be UTF-8 text", "config", "publish", PATH, data=clean.encode("utf-16"))
         self.fails(1, "line 2 is not UTF-8", "config", "publish", PATH, data="a=1\nb=\u8868\n".encode("cp932"))
         done = self.zkr("config", "publish", PATH, data=clean.encode("latin-1"))
         self.assertIn(b"line 2 is not UTF-8", done.stderr)

@@ -51,7 +51,7 @@ class hosts_test(ensemble_test):
         return member
 
     def on(self, host, action, seconds=60):
-        return self.run_tool("--timeout", f"{seconds}s", "ensemble", action, "--dir", host)
+        return self.run_tool("--timeout", f"{seconds}s", "ensemble", *action.split(), "--dir", host)
 
 
 class without_java(hosts_test):
@@ -90,36 +90,115 @@ class without_java(hosts_test):
         (self.member / "data/initialize").unlink()
         self.assertNotIn(GUARD, self.start_first()[0])
 
+    def store(self, directory, *names):
+        """Creates the files that a server would write."""
+        (directory / "version-2").mkdir(parents=True)
+        for name in names:
+            (directory / "version-2" / name).touch()
+
+    def refuses(self, says, *words):
+        """Checks that the start fails, and neither starts a server nor changes a file."""
+        before = sorted(self.folder.rglob("*"))
+        self.fails(1, says, "ensemble", "start", "--dir", self.folder, *words)
+        self.assertEqual(sorted(self.folder.rglob("*")), before)
+
+    def markers(self):
+        return [file.parent.name for file in self.member.glob("*/initialize")]
+
     def test_a_local_ensemble_starts_after_its_data_was_deleted(self):
         self.init()
+        self.start_first()
         for data in self.folder.glob("member-*/data"):
-            shutil.rmtree(data)
+            (data / "initialize").unlink()
+            shutil.rmtree(data / "version-2", ignore_errors=True)
         self.assertNotIn(GUARD, self.start_first()[0])
 
-    def test_a_voter_beside_other_hosts_needs_data_or_the_marker(self):
+    def test_the_only_voter_does_not_start_without_its_data_directory(self):
+        self.init(1)
+        self.answer(srvr("standalone"))
+        shutil.rmtree(self.member / "data")
+        self.refuses("mount its disk")
+        (self.member / "data").mkdir()
+        self.refuses("To accept the loss, give --new")
+        self.start_first("--new")
+
+    def test_a_quorum_does_not_start_without_its_data_directories(self):
+        self.init()
+        self.store(self.folder / "member-3/data", "snapshot.0", "log.1")
+        for number in (1, 2):
+            shutil.rmtree(self.folder / f"member-{number}/data")
+        self.refuses("the data of member 1")
+        self.start_first("--new")
+
+    def test_the_data_directory_can_be_changed_before_the_first_start(self):
+        self.init(1)
+        self.answer(srvr("standalone"))
+        self.add_lines(f"dataDir={self.folder}/disk/data")
+        self.start_first()
+        shutil.rmtree(self.folder / "disk")
+        self.refuses("mount its disk")
+
+    def test_a_voter_does_not_start_without_the_disk_of_its_logs(self):
+        self.init()
+        self.add_lines(f"dataLogDir={self.member}/logs")
+        self.start_first()
+        (self.member / "data/version-2/snapshot.0").touch()
+        self.start_first()  # It has never been used, so it has no log.
+        (self.member / "logs/version-2").rmdir()
+        self.refuses("mount their disk")
+        self.refuses(f"move {self.member}/data/version-2 away", "--new")
+        (self.member / "data/version-2").rename(self.folder / "away")
+        self.start_first()
+
+    def test_an_observer_starts_without_its_logs(self):
+        self.init()
+        for config in self.folder.glob("member-*/zoo.cfg"):
+            config.write_text(re.sub(r"(?m)^server\.1=.*", r"\g<0>:observer", config.read_text()))
+        self.add_lines(f"dataLogDir={self.member}/logs")
+        self.store(self.member / "data", "snapshot.0")
+        self.start_first()
+
+    def test_a_voter_beside_other_hosts_needs_data_to_vote(self):
         self.keep_only_first()
         (self.member / "data/initialize").unlink()
         arguments, said = self.start_first()
         self.assertIn(GUARD, arguments)
         self.assertIn("no quorum yet", said)
-        self.assertIn(f"create the empty file {self.member}/data/initialize", said)
+        self.assertIn("start it with --new", said)
 
-    def test_the_marker_follows_the_transaction_logs(self):
+    def test_the_files_of_init_do_not_allow_a_vote_beside_other_hosts(self):
+        self.keep_only_first()
+        self.refuses("If the whole ensemble is new, give --new")
+        self.answer(srvr("follower"))
+        with socket.create_server(("127.0.0.1", self.port + 4)):  # The second server leads.
+            self.assertIn(GUARD, self.start_first()[0])
+        self.assertEqual(self.markers(), [])
+
+    def test_the_marker_follows_the_transaction_logs_and_counts_for_one_start(self):
         self.keep_only_first()
         self.add_lines(f"dataLogDir={self.member}/logs")
+        self.start_first("--new")
+        self.assertEqual(self.markers(), ["logs"])
         self.start_first()
-        self.assertEqual(list(self.member.glob("*/initialize")), [self.member / "logs/initialize"])
+        self.assertEqual(self.markers(), [])
+
+    def test_a_voter_with_data_starts_only_without_the_option(self):
+        self.keep_only_first()
+        self.store(self.member / "data", "snapshot.0", "log.1")
+        self.refuses("start it without --new", "--new")
+        self.start_first()
 
     def test_the_epoch_of_a_server_without_a_vote_is_forgotten(self):
         self.keep_only_first()
         (self.member / "data/version-2").mkdir()
         (self.member / "data/version-2/currentEpoch").write_text("-1")
         (self.member / "data/version-2/acceptedEpoch").write_text("7")
-        self.start_first()
+        self.start_first("--new")
         self.assertEqual(os.listdir(self.member / "data/version-2"), ["acceptedEpoch"])
 
     def test_start_waits_for_service_if_a_quorum_can_be_reached(self):
         self.keep_only_first()
+        self.store(self.member / "data", "snapshot.0")
         for port_of_second in self.port + 4, self.port + 7:  # It leads, or it takes part in elections.
             with socket.create_server(("127.0.0.1", port_of_second)):
                 done = self.on(self.folder, "start", 2 * FACTOR)
@@ -195,7 +274,7 @@ class on_apache(hosts_test):
                           "a start that fails", limit=60)
 
     def test_an_emptied_server_does_not_elect_one_that_is_behind(self):
-        self.must("start", 1, 3)
+        self.must("start --new", 1, 3)
         self.at(3, "create", "/earlier")
         self.must("stop", 3)
         self.must("start", 2)
@@ -210,11 +289,10 @@ class on_apache(hosts_test):
 
     def test_the_advice_starts_a_new_ensemble_that_has_no_marker(self):
         (self.members[2] / "data/initialize").unlink()
-        self.must("start", 1)
-        marker = re.search(r"create the empty file (\S+),", self.start_without_a_vote(2))[1]
+        self.must("start --new", 1)
+        self.assertIn("start it with --new", self.start_without_a_vote(2))
         self.must("stop", 2)
-        open(marker, "w").close()
-        self.must("start", 2)
+        self.must("start --new", 2)
         self.at(2, "create", "/a")
 
 

@@ -31,7 +31,7 @@ SAVED = {
     "joined files with BOM": lambda text: b"".join(line.encode("utf-8-sig") for line in text.splitlines(True)),
 }
 # The ways that put NUL bytes into the file. All get the same message.
-SAVE_AS_UTF8 = "save it as UTF-8"
+SAVE_AS_UTF8 = "must be UTF-8 text"
 UNREADABLE = {
     "UTF-16LE with CRLF": lambda text: ("\ufeff" + text.replace("\n", "\r\n")).encode("utf-16-le"),
     "UTF-16BE": lambda text: ("\ufeff" + text).encode("utf-16-be"),
@@ -135,6 +135,18 @@ class arguments(input_test):
                                  preexec_fn=lambda: os.close(0), check=False)
             self.assertEqual((run.returncode, run.stderr), (1, b"zkr: cannot read standard input: it is closed\n"))
         self.assertEqual(self.succeeds("get", "/a").strip(), "precious")
+
+    def test_an_empty_pipe_replaces_only_empty_data(self):
+        self.succeeds("create", "/a", "precious")
+        for name in ("-", "/dev/stdin"):
+            self.fails(1, "the pipe is empty", "set", "/a", "--file", name, data=b"")
+        self.assertEqual(self.succeeds("get", "/a"), "precious")
+        self.succeeds("set", "/a", "--file", self.write("empty", b""))
+        self.assertEqual(self.succeeds("set", "/a", "--file", "-", data=b""), "2\n")
+        self.fails(1, "version", "set", "/a", "--version", "1", "--file", "-", data=b"")
+
+    def test_a_compressed_export_is_named_as_a_cause(self):
+        self.fails(1, "compressed", "import", "-", data=gzip.compress(b'{"path": "/a"}'))
 
     def test_a_malformed_credential_is_named(self):
         self.fails(2, "--source-auth and ZKR_SOURCE_AUTH", "cp", "/a", "/b", "--source-auth", "secret")

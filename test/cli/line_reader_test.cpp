@@ -102,7 +102,7 @@ TEST(line_reader, errors_name_the_cause) {
   EXPECT_EQ(first_error("12345\n", 5), "");
   EXPECT_PRED2(has, first_error("1\n123456\n", 5), "line 2: the line is longer than the limit");
   EXPECT_PRED2(has, first_error("abc\nd\0"s), "line 2: the file contains a NUL byte");
-  EXPECT_PRED2(has, first_error("\xFF\xFEx\0\n\0"s), "save it as UTF-8");
+  EXPECT_PRED2(has, first_error("\xFF\xFEx\0\n\0"s), "must be UTF-8 text");
   EXPECT_PRED2(has, line_reader::open("/").value().next().error().detail(), "cannot read /: Is a directory");
   EXPECT_PRED2(has, read_text("/dev/zero").error().detail(), "larger than the limit of 16 MiB");
 }

@@ -68,7 +68,7 @@ SCENARIOS = {
     "import": "--under --keep --replace --dry-run --counters --allow-incomplete", "reconfig": "--add --remove --dry-run",
     "status": "--json", "sessions": "--json", "top": "--interval --count", "doctor": "--cert-days --failover --json",
     "ensemble init": "--dir --client-port --quorum-port --election-port --tick-time --tls --zookeeper",
-    "ensemble start": "--dir --member --zookeeper", "ensemble stop": "--dir --member", "ensemble status": "--dir --json",
+    "ensemble start": "--dir --member --new --zookeeper", "ensemble stop": "--dir --member", "ensemble status": "--dir --json",
     "data check": "--data-log --allow-incomplete", "data dump": "--data-log --json --data --allow-incomplete", "data export": "--data-log --output --allow-incomplete",
     "data restore": "--data-log --to --output --allow-incomplete", "data log": "--data-log --json --from --to --path --allow-incomplete",
 }

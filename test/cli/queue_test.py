@@ -74,7 +74,7 @@ class queue(tool_test):
         put = ("queue", "put", "/q", "--lines", "--file", "-")
         for data in (b"1\x002\x003\0", b"1\x002\x003", b"./a\0./b\0", b"a\nb\0c\n"):
             self.fails(1, "xargs -0", *put, data=data)
-        self.fails(1, "save it as UTF-8", *put, data="12\r\n3\r\n".encode("utf-16"))
+        self.fails(1, "must be UTF-8 text", *put, data="12\r\n3\r\n".encode("utf-16"))
         self.succeeds(*put, data="12\r\n3\r\n".encode("utf-8-sig"))
         self.assertEqual(self.drain("--", "sh", "-c", "cat; echo").stdout, b"12\n3\n")
 
@@ -130,8 +130,8 @@ class queue(tool_test):
 
     def test_wrong_paths_are_reported(self):
         self.fails(1, "there is no work queue", "queue", "work", "/q", "--until-empty", "--", "true")
-        for form in [], ["--json"]:
-            self.fails(1, "has no job history", "history", "/job", *form)
+        self.assertEqual(json.loads(self.succeeds("history", "/job", "--json")), [])
+        self.assertNotRegex(self.succeeds("history", "/job"), r"\d")
         self.succeeds("lock", "/job", "--once-per", "1h", "true")
         self.fails(1, "belongs to a scheduled job", "queue", "put", "/job-runs", "a")
         self.fails(1, "belongs to a scheduled job", "queue", "work", "/job", "--", "true")

@@ -46,6 +46,21 @@ class security(tool_test):
         self.succeeds(*known, "--servers", secure, "mv", "/a", f"{self.servers}/c", "--target-no-tls")
         self.assertEqual([self.succeeds("get", path) for path in ("/b", "/c")], ["x", "x"])
 
+    def test_the_message_about_an_outage_names_the_tls_error(self):
+        def serve(port):
+            server = self.start(TOOL, "server", "--port", "0", "--tls-port", port, "--tls-certificate", self.file("server.pem"),
+                                "--tls-client-auth", "none", "--data", self.file("data"))
+            return server, wait_until(server.out, "its addresses").split()[-1]
+
+        server, port = serve("0")
+        holder = self.start(TOOL, "--servers", f"localhost:{port}", "--cacert", self.file("ca.pem"), "--session-timeout", "40s",
+                            "lock", "/a", "--", "sh", "-c", "echo held; exec sleep infinity")
+        wait_until(holder.out, "the lock")
+        shutil.copy(self.file("other.pem"), self.file("ca.pem"))
+        server.end()
+        serve(port)
+        wait_until(lambda: "the certificate of the server localhost was rejected" in holder.err(), "the cause", limit=30)
+
     def test_the_systems_authorities_are_found_where_openssl_does_not_look(self):
         unshare = ["unshare", "--map-root-user", "--mount"]
         if subprocess.run([*unshare, "mount", "--bind", self.folder, "/etc"], capture_output=True, check=False).returncode != 0:

@@ -193,11 +193,11 @@ class permissions(data_test):
         self.succeeds("export", "-o", self.folder / "online")
         self.assertEqual([self.mode(self.folder / name) for name in ("offline", "online")], [0o640] * 2)
 
-    def test_an_existing_directory_keeps_its_readers(self):
+    def test_an_existing_directory_keeps_its_mode_but_gets_private_files(self):
         (self.data / "version-2").mkdir(parents=True)
         self.write_history(2)
         self.assertEqual(self.mode(self.data / "version-2"), 0o755)
-        self.assertEqual({self.mode(file) for file in files_in(self.data)}, {0o644})
+        self.assertEqual({self.mode(file) for file in files_in(self.data)}, {0o640})
 
 
 class settings(data_test):

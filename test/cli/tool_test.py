@@ -58,6 +58,12 @@ class reading_and_writing(tool_test):
             self.assertEqual(base64.b64decode(node["data_base64"]), data)
         self.assertEqual(json.loads(self.succeeds("stat", "/a", "--json"))["stat"]["data_length"], 4)
 
+    def test_a_server_on_all_addresses_says_so_after_an_address_to_use(self):
+        server = self.start(TOOL, "server", "--port", "0", "--address", "0.0.0.0")
+        said = wait_until(server.out, "the address")
+        self.assertRegex(said, r"^listening on 127\.0\.0\.1:(\d+)\nalso listening on .* 0\.0\.0\.0:\1\n$")
+        self.succeeds("--servers", said.split()[2], "ls", "/")
+
     def test_modes(self):
         self.assertEqual(self.succeeds("create", "/s-", "--mode", "sequential"), "/s-0000000000\n")
         self.assertEqual(self.succeeds("create", "/s-", "--mode", "sequential"), "/s-0000000001\n")

@@ -127,9 +127,12 @@ class tree_acls(tool_test):
 
     def test_root_skips_the_servers_znodes_but_a_chroot_does_not(self):
         self.create({"/app": OPEN, "/app/zookeeper": OPEN})
-        self.succeeds("--servers", self.servers + "/app", "acl", "set", "-r", "/", only("ann"))
+        for servers in self.servers, self.servers + "/app":
+            self.fails(2, "use --allow-root", "--servers", servers, "acl", "set", "-r", "/", only("ann"))
+        self.assertEqual(set(self.acls().values()), {OPEN})
+        self.succeeds("--servers", self.servers + "/app", "acl", "set", "-r", "--allow-root", "/", only("ann"))
         self.assertEqual(set(self.acls().values()), {only("ann")})
-        done = self.zkr("acl", "set", "-r", "/", OPEN, env=as_user("super"))
+        done = self.zkr("acl", "set", "-r", "--allow-root", "/", OPEN, env=as_user("super"))
         self.assertEqual((done.returncode, done.stderr), (0, b"zkr: acl: skipping /zookeeper, which belongs to the servers\n"))
         self.assertEqual(set(self.acls().values()), {OPEN})
         self.assertEqual(self.succeeds("acl", "get", "/zookeeper/config"), "world:anyone:r\n")

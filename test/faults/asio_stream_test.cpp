@@ -102,6 +102,48 @@ TEST_F(asio_streams, a_time_limit_beside_it) {
   ended.get();
 }
 
+TEST_F(asio_streams, a_state_that_loses_the_race_against_a_timer_is_returned_again) {
+  auto states = as.watch("/a");
+  ASSERT_TRUE(states.next(use_future).get());
+  const auto race = [&](const std::string& data) {
+    asio::steady_timer timer(io, 1h);
+    const auto wait = [&]() -> asio::awaitable<std::size_t> {
+      co_return (co_await (states.next(use_awaitable) || timer.async_wait(use_awaitable))).index();
+    };
+    auto winner = asio::co_spawn(io, wait(), use_future);
+    io.restart();
+    io.poll();
+    timer.cancel();  // Its handler is queued first, and the state's handler before the context runs again.
+    auto later = as.watch("/a");
+    EXPECT_TRUE(zk.exists("/a") ? zk.set("/a", data).has_value() : zk.create("/a", data).has_value());
+    for (auto now = later.next(use_future).get(); !now->node || now->node->data != data;)
+      now = later.next(use_future).get();
+    EXPECT_TRUE(as.exists("/a", use_future).get());
+    io.run();
+    return winner.get();
+  };
+  EXPECT_EQ(race("1"), 1U);
+  EXPECT_EQ(states.next(use_future, {.timeout = 10s}).get().value().node->data, "1");
+  EXPECT_EQ(states.next(use_future, {.timeout = 10ms}).get().error().code(), errc::timed_out) << "only once";
+}
+
+TEST_F(asio_streams, a_late_cancellation_neither_hides_a_later_state_nor_repeats_one_for_ever) {
+  auto states = as.watch("/a");
+  std::stop_source stop;
+  ASSERT_TRUE(states.next(use_future, {.stop = stop.get_token()}).get());
+  stop.request_stop();
+  EXPECT_EQ(states.next(use_future, {.stop = stop.get_token()}).get().error().code(), errc::cancelled);
+  stop = {};
+  ASSERT_TRUE(states.next(use_future, {.stop = stop.get_token()}).get());
+  ASSERT_TRUE(zk.create("/a", "1"));
+  auto later = as.watch("/a");
+  ASSERT_TRUE(later.next(use_future).get());
+  stop.request_stop();
+  auto now = states.next(use_future).get();
+  if (!now->node) now = states.next(use_future, {.timeout = 10s}).get();
+  EXPECT_EQ(now.value().node->data, "1");
+}
+
 /// Says when it is destroyed.
 struct counted_end {
   std::atomic<int>* count;

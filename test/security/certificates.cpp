@@ -105,12 +105,21 @@ std::string test_authority::issue(const std::string& name, const certificate_wis
   return file;
 }
 
-std::string test_authority::revocation_list(const std::vector<std::string>& revoked, bool expired) const {
+std::string test_authority::revocation_list(const std::vector<std::string>& revoked, crl_kind kind) const {
   X509_CRL* const list = X509_CRL_new();
   X509_CRL_set_issuer_name(list, X509_get_subject_name(state_->certificate));
-  ASN1_TIME* const when = X509_gmtime_adj(nullptr, expired ? -day : day);
+  ASN1_TIME* const when = X509_gmtime_adj(nullptr, kind == crl_kind::expired ? -day : day);
   X509_CRL_set1_nextUpdate(list, when);
-  X509_CRL_set1_lastUpdate(list, X509_gmtime_adj(when, -2 * day));
+  X509_CRL_set1_lastUpdate(list, X509_gmtime_adj(when, kind == crl_kind::delta ? -day : -2 * day));
+  if (kind == crl_kind::delta || kind == crl_kind::for_servers) {
+    X509_EXTENSION* const extension =
+        kind == crl_kind::delta
+            ? X509V3_EXT_nconf(nullptr, nullptr, "deltaCRL", "critical,ASN1:INTEGER:1")
+            : X509V3_EXT_nconf(nullptr, nullptr, "issuingDistributionPoint", "critical,DER:30038101FF");
+    X509_CRL_set_version(list, X509_CRL_VERSION_2);
+    X509_CRL_add_ext(list, extension, -1);
+    X509_EXTENSION_free(extension);
+  }
   for (const auto& file : revoked) {
     BIO* const from = BIO_new_file(file.c_str(), "r");
     X509* const certificate = PEM_read_bio_X509(from, nullptr, nullptr, nullptr);

@@ -14,6 +14,13 @@ struct certificate_wish {
   std::string password = {};  ///< Of its key; "": it stands there in the open.
 };
 
+enum class crl_kind {
+  complete,
+  expired,
+  delta,       ///< It is newer than a complete one.
+  for_servers  ///< Its issuing distribution point excludes the certificates of CAs.
+};
+
 /// An authority that signs certificates for tests: files in a folder, made anew each time.
 class test_authority {
  public:
@@ -30,7 +37,8 @@ class test_authority {
   /// Writes a certificate and its key into one file, in place of what stands there. @return the file.
   std::string issue(const std::string& name, const certificate_wish& wish = {}) const;
   /// Returns a CRL in PEM format that lists the certificates in these files.
-  [[nodiscard]] std::string revocation_list(const std::vector<std::string>& revoked, bool expired = false) const;
+  [[nodiscard]] std::string revocation_list(const std::vector<std::string>& revoked,
+                                            crl_kind kind = crl_kind::complete) const;
 
  private:
   struct state;

@@ -6,6 +6,7 @@
 #include <openssl/pkcs12.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -14,6 +15,7 @@
 
 #include "security/secure_server.hpp"
 #include "support/code_of.hpp"
+#include "support/eventually.hpp"
 #include "support/native_client.hpp"
 
 // In this program, every host name is 127.0.0.1, and no query is sent.
@@ -106,7 +108,7 @@ TEST_F(tls_setup, a_revoked_certificate_or_intermediate_is_rejected) {
   EXPECT_THAT(with(root, issuer.revocation_list({leaf})), HasSubstr("revoked"));
   EXPECT_THAT(with(issuer, issuer.revocation_list({leaf})), HasSubstr("revoked"));
   EXPECT_THAT(with(root, root.revocation_list({issuer.file()})), HasSubstr("revoked"));
-  EXPECT_THAT(with(root, issuer.revocation_list({}, true)), HasSubstr("CRL has expired"));
+  EXPECT_THAT(with(root, issuer.revocation_list({}, crl_kind::expired)), HasSubstr("CRL has expired"));
 
   auto name = issuer.hashed_name();
   (void)write(root.hashed_name(), contents_of(root.file()));
@@ -121,6 +123,52 @@ TEST_F(tls_setup, an_authority_needs_no_revocation_list_because_another_has_one)
   }
 }
 
+TEST_F(tls_setup, a_base_list_and_a_delta_list_both_count) {
+  const auto with = [&](const std::vector<std::string>& base, const std::vector<std::string>& delta) {
+    const auto lists = issuer.revocation_list(base) + issuer.revocation_list(delta, crl_kind::delta);
+    return refusal({.ca_file = write("trusted", contents_of(root.file()) + lists)});
+  };
+  EXPECT_THAT(with({leaf}, {}), HasSubstr("revoked"));
+  EXPECT_THAT(with({}, {leaf}), HasSubstr("revoked"));
+  EXPECT_EQ(with({}, {sibling.file()}), "");
+}
+
+TEST_F(tls_setup, the_trust_anchor_need_not_be_in_the_scope_of_its_own_list) {
+  const auto own = root.issue("direct", {.subject = "CN=server"});
+  const secure_server direct({.certificate = own, .trusted = root.file(), .clients = client_certificates::taken});
+  const auto connects_with = [&](const std::vector<std::string>& revoked) {
+    const auto file = write("trusted", contents_of(root.file()) + root.revocation_list(revoked, crl_kind::for_servers));
+    return code_of(connect_natively({.hosts = direct.hosts(), .tls = tls_options{.ca_file = file}}, {.timeout = 30s}));
+  };
+  EXPECT_EQ(connects_with({}), errc::ok);
+  EXPECT_EQ(connects_with({own}), errc::auth_failed);
+}
+
+TEST_F(tls_setup, a_running_client_reads_a_list_that_was_overwritten_in_its_directory) {
+  struct listener : observer {
+    void on_log(log_level /*level*/, std::string_view line) override {
+      if (line.find("revoked") != std::string_view::npos) has_rejected = true;
+    }
+    std::atomic<bool> has_rejected = false;
+  };
+  const auto told = std::make_shared<listener>();
+  const auto own = root.issue("direct", {.subject = "CN=server"});
+  secure_server direct({.certificate = own, .trusted = root.file(), .clients = client_certificates::taken});
+  std::filesystem::create_directory(folder / "hashed");
+  auto name = "hashed/" + root.hashed_name();
+  (void)write(name, contents_of(root.file()));
+  (void)write("root.crl", root.revocation_list({}));
+  std::filesystem::create_symlink(folder / "root.crl", folder / name.insert(name.size() - 1, "r"));
+  const auto client =
+      connect_natively({.hosts = direct.hosts(), .tls = tls_options{.ca_folder = folder / "hashed"}, .observer = told},
+                       {.timeout = 30s});
+  ASSERT_TRUE(client);
+  (void)write("root.crl", root.revocation_list({own}));
+  direct.stop();
+  direct.start();
+  EXPECT_TRUE(eventually([&] { return told->has_rejected.load(); }));
+}
+
 TEST_F(tls_setup, files_saved_on_windows_work) {
   const std::string bom = "\xEF\xBB\xBF";
   const auto ca = with_crlf(contents_of(root.file()));
@@ -133,7 +181,7 @@ TEST_F(tls_setup, files_saved_on_windows_work) {
   EXPECT_EQ(check(bom + other + bom + ca, own), "") << "two files, concatenated";
   other.resize(other.size() - 2);
   EXPECT_EQ(check(other + ca, own), "") << "the first without a final line break";
-  EXPECT_NE(check(other + as_utf16(ca), own).find("save it as UTF-8"), std::string::npos);
+  EXPECT_NE(check(other + as_utf16(ca), own).find("must be UTF-8 text"), std::string::npos);
 }
 
 TEST_F(tls_setup, other_formats_and_unhashed_directories_get_a_hint) {

@@ -170,7 +170,7 @@ TEST(sasl_users, are_read_as_editors_save_them) {
     ASSERT_TRUE(read) << read.error().message();
     EXPECT_EQ(*read, backend::parse_sasl_users(lines, "users").value());
   }
-  EXPECT_THAT(backend::parse_sasl_users(wide, "users").error().message(), HasSubstr("save it as UTF-8"));
+  EXPECT_THAT(backend::parse_sasl_users(wide, "users").error().message(), HasSubstr("must be UTF-8 text"));
 }
 
 TEST(sasl_users, what_is_wrong_is_said_by_line_and_not_shown) {

@@ -33,16 +33,16 @@ struct backends {
 // NOLINTBEGIN: these mistakes are deliberate.
 void yes_or_no(zkr::mutex& mutex, zkr::shared_mutex& shared, zkr::semaphore& permits, zkr::multi_lock& all,
                zkr::counter& counter, zkr::shared_value& value) {
-  if (auto lock = mutex.try_acquire()) work();  // fails: Test value() or has_value()
-  if (mutex.try_acquire()) work();  // fails: Test value() or has_value()
-  if (const auto lock = shared.try_acquire(); !lock) return;  // fails: Test value() or has_value()
-  if (auto lock = shared.try_acquire_shared()) work();  // fails: Test value() or has_value()
-  if (auto permit = permits.try_acquire()) work();  // fails: Test value() or has_value()
-  if (auto locks = all.try_acquire()) work();  // fails: Test value() or has_value()
-  if (counter.compare_and_set(7, 8)) work();  // fails: Test value() or has_value()
-  while (!counter.compare_and_set(7, 8)) work();  // fails: Test value() or has_value()
-  if (value.try_set("x", {})) work();  // fails: Test value() or has_value()
-  counter.async_compare_and_set(7, 8, [](zkr::result<bool> set) { if (set) work(); });  // fails: Test value() or has_value()
+  if (auto lock = mutex.try_acquire()) work();  // fails: Test its value() instead
+  if (mutex.try_acquire()) work();  // fails: Test its value() instead
+  if (const auto lock = shared.try_acquire(); !lock) return;  // fails: Test its value() instead
+  if (auto lock = shared.try_acquire_shared()) work();  // fails: Test its value() instead
+  if (auto permit = permits.try_acquire()) work();  // fails: Test its value() instead
+  if (auto locks = all.try_acquire()) work();  // fails: Test its value() instead
+  if (counter.compare_and_set(7, 8)) work();  // fails: Test its value() instead
+  while (!counter.compare_and_set(7, 8)) work();  // fails: Test its value() instead
+  if (value.try_set("x", {})) work();  // fails: Test its value() instead
+  counter.async_compare_and_set(7, 8, [](zkr::result<bool> set) { if (set) work(); });  // fails: Test its value() instead
 
   if (auto lock = mutex.try_acquire().value()) work();
   if (auto lock = mutex.try_acquire(); lock.has_value() && *lock) work();

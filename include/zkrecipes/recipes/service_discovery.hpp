@@ -76,7 +76,7 @@ class service_discovery {
   /// Registers an instance, and keeps it registered until the result is destroyed. It behaves like
   /// persistent_node::start().
   ///
-  /// An endpoint that no client can connect to, such as 0.0.0.0 or port 0, is published, and reported to
+  /// An endpoint that no client can connect to, such as port 0, is published, and reported to
   /// observer::on_background_error().
   ///
   /// The znode of a `permanent` or `fixed` instance survives a crash and has no owner. All processes that register its

@@ -30,7 +30,7 @@ struct service_instance {
   std::string name;  ///< The name of the service. It must not be empty or contain a slash.
   /// The ID of the instance, without a slash. If you register with an empty ID, a random UUID is used.
   std::string id = {};
-  /// The host name or IP address. If you register with an empty address, this host's name is used.
+  /// The host name or IP address. If you register with none or with a wildcard such as 0.0.0.0, this host's name is used.
   std::string address = {};
   std::optional<std::int32_t> port = std::nullopt;      ///< The port for unencrypted connections.
   std::optional<std::int32_t> ssl_port = std::nullopt;  ///< The port for TLS connections.

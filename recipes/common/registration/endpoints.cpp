@@ -10,19 +10,18 @@
 namespace zkr::recipes {
 namespace {
 
-/// Whether the host is a way to write 0.0.0.0 or ::, which a server can bind to, but which names no host.
-bool is_wildcard_address(const std::string& host) {
-  return host == "*" || host.find_first_not_of("0.:[]") == std::string::npos;
-}
-
 std::string unusable_part(const std::string& host, std::optional<std::int32_t> port) {
   if (host.empty()) return "an empty address";
-  if (is_wildcard_address(host)) return "the address " + host;
+  if (names_no_host(host)) return "the address " + host;
   if (port && (*port < 1 || *port > 65'535)) return "the port " + std::to_string(*port);
   return {};
 }
 
 }  // namespace
+
+bool names_no_host(std::string_view address) noexcept {
+  return address == "*" || address.find_first_not_of("0.:[]") == std::string_view::npos;
+}
 
 std::string this_host_name() {
   std::array<char, 256> name{};

@@ -9,7 +9,9 @@
 // The addresses and ports that brokers and service instances publish.
 namespace zkr::recipes {
 
-/// The address of a registration that gives none.
+/// Whether an address is empty, or is a wildcard such as 0.0.0.0 or ::, which a server can only bind to.
+[[nodiscard]] bool names_no_host(std::string_view address) noexcept;
+/// The address of a registration that names no host.
 [[nodiscard]] std::string this_host_name();
 
 /// Describes the first endpoint that no client can connect to, as in "the port 0". Returns "" if there is none.

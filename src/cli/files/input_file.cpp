@@ -1,6 +1,7 @@
 #include "cli/files/input_file.hpp"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <atomic>
@@ -30,6 +31,12 @@ result<std::string> read_up_to(const std::string& name, std::size_t max_bytes) {
 std::string input_name(const std::string& name) { return name == "-" ? "standard input" : name; }
 
 void note_closed_stdin() noexcept { is_stdin_closed() = true; }
+
+bool is_piped(const std::string& name) noexcept {
+  struct stat about {};
+  const int failed = name == "-" ? ::fstat(STDIN_FILENO, &about) : ::stat(name.c_str(), &about);
+  return failed == 0 && (S_ISFIFO(about.st_mode) || S_ISSOCK(about.st_mode));
+}
 
 result<detail::descriptor> open_input(const std::string& name) {
   if (names_stdin(name) && is_stdin_closed()) {

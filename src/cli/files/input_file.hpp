@@ -18,6 +18,9 @@ namespace zkr::cli {
 /// been reopened on /dev/null.
 void note_closed_stdin() noexcept;
 
+/// Whether another process writes the file's content, through a pipe or a socket.
+[[nodiscard]] bool is_piped(const std::string& name) noexcept;
+
 [[nodiscard]] result<detail::descriptor> open_input(const std::string& name);
 
 /// Returns the exact bytes of a file, up to `max_data_bytes`.

@@ -42,6 +42,7 @@ struct acl_arguments {
   std::vector<std::string> entries;
   std::int32_t version = any_version;
   bool recursive = false;
+  bool allow_root = false;
 };
 
 int change_acl(const connection_settings& settings, const acl_arguments& given) {
@@ -50,6 +51,11 @@ int change_acl(const connection_settings& settings, const acl_arguments& given) 
     if (const auto problem = acl_argument_error(text); !problem.empty())
       return exit_with(exit_status::usage, "acl: {}", problem);
     list.push_back(parse_acl(text).value_or(acl_entry()));
+  }
+  if (given.recursive && given.path == "/" && !given.allow_root) {
+    return exit_with(exit_status::usage,
+                     "acl: PATH is the root, as it would be if a shell variable were not set; use --allow-root if you "
+                     "mean to replace the ACL of every znode");
   }
   if (given.recursive) return set_tree_acl(settings, given.path, list);
   auto with = connect_or_complain(settings);
@@ -84,6 +90,9 @@ void add_access_commands(CLI::App& app, command_line& line) {
       ->required()
       ->type_name("");
   auto* recursive = set->add_flag("-r,-R,--recursive", given->recursive, "Also set the ACL of all descendants");
+  set->add_flag("--allow-root", given->allow_root,
+                "With --recursive, allow the root of an ensemble or of a chroot as PATH")
+      ->needs(recursive);
   add_integer(*set, "--version", given->version, 0, INT32_MAX,
               "Set the ACL only if its version is N (aversion in `zkr stat`)")
       ->excludes(recursive);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <unordered_set>
 #include <utility>
 
 #include "cli/files/dotenv.hpp"
@@ -98,11 +99,12 @@ std::size_t line_with_dotenv_syntax(std::string_view text) {
 
 /// Returns the first line with a path such as C:\new, whose backslash was read as an escape. Returns 0 if there is none.
 std::size_t line_with_damaged_path(std::string_view text, const config_content& content) {
-  return find_config_line(text, [&content](std::string_view line) {
+  std::unordered_set<std::string_view> starts;
+  for (const auto& entry : content) starts.insert(std::string_view(entry.second).substr(0, 4));
+  return find_config_line(text, [&starts](std::string_view line) {
     const std::string_view start = skip_spaces(value_of(line)).substr(0, 4);
     if (start.size() < 4 || start.substr(1, 2) != ":\\" || !is_ascii_alphanumeric(start[3])) return false;
-    return std::none_of(content.begin(), content.end(),
-                        [start](const auto& entry) { return entry.second.starts_with(start); });
+    return !starts.contains(start);
   });
 }
 

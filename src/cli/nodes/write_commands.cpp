@@ -14,6 +14,7 @@
 #include "cli/common/read_file.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
+#include "cli/files/input_file.hpp"
 #include "cli/trees/config_guard.hpp"
 #include "cli/trees/node_line.hpp"
 #include "zkrecipes/path.hpp"
@@ -124,6 +125,18 @@ void add_create(CLI::App& app, command_line& line) {
   });
 }
 
+/// An empty pipe usually means that its producer has failed, so it may only replace empty data. Sets `version` to that data's.
+int reject_empty_pipe(client& with, const std::string& path, std::int32_t& version) {
+  const auto stat = with.exists(path);
+  if (!stat) return complain(stat.error());
+  if (version == any_version) version = stat->version;
+  if (stat->data_length == 0) return exit_status::ok;
+  return exit_with(exit_status::failure,
+                   "set: the pipe is empty, so {} keeps its data; check the command that writes to the pipe, or give "
+                   "'' as DATA to empty the znode",
+                   printable(path));
+}
+
 void add_set_data(CLI::App& app, command_line& line) {
   struct arguments {
     std::string path;
@@ -148,6 +161,10 @@ void add_set_data(CLI::App& app, command_line& line) {
       auto with = connect_or_complain(line.with);
       if (!with) return exit_status::failure;
       if (const int status = reject_config_store(*with, given->path); status != exit_status::ok) return status;
+      if (data->empty() && is_piped(given->data.file)) {
+        if (const int status = reject_empty_pipe(*with, given->path, given->version); status != exit_status::ok)
+          return status;
+      }
       const auto stat = with->set(given->path, std::move(*data), given->version);
       return stat ? print_after_change(fmt::format("{}\n", stat->version), given->path + " was written")
                   : complain(stat.error());

@@ -47,7 +47,7 @@ struct admin_port {
   }
   static bool is_restore(const std::string& name) { return name == "restore" || name == "rest"; }
 
-  // All data, for those only who have every right on the root; with Apache's words.
+  // Only the superuser gets all data. The messages begin as Apache's do.
   std::optional<http_answer> refusal(const http_request& from, const std::string& command) const {
     const auto refused = [&command](int status, const char* why) {
       http_answer made = say(nlohmann::ordered_json{{"command", command}, {"error", why}});
@@ -59,10 +59,7 @@ struct admin_port {
     if (from.authorization.empty()) return refused(401, "Auth info is missing for the command");
     switch (zookeeper.may_do_all(from.authorization, from.address)) {
       case errc::ok: return std::nullopt;
-      case errc::no_auth:
-        return refused(403,
-                       "Not authorized; the caller must be the superuser (--super-digest), or have all permissions on "
-                       "the root znode through entries of its ACL other than world:anyone");
+      case errc::no_auth: return refused(403, "Not authorized; the caller must be the superuser (--super-digest)");
       default: return refused(401, "Not authenticated");
     }
   }

@@ -36,7 +36,7 @@ configuration (zoo.cfg, which you can edit), the data (data/) and the log (log).
 Apache ZooKeeper until you give --zookeeper again. Releases before 3.9.4 can lose committed writes, so several
 voters run such a release only if you name it, as with --zookeeper system.
 
-If some voters are on other hosts, a server without data does not vote, except at its first start after init.
+If some voters are on other hosts, the first start of a new ensemble needs --new on each host.
 If too few voters are running for a quorum, start says so, and does not wait for service.
 
 Examples:
@@ -70,6 +70,7 @@ struct ensemble_request {
   std::size_t member = 0;  ///< 0: all of them.
   bool json = false;
   bool tls = false;
+  bool is_new = false;
 };
 
 /// Creates the directory `folder` with a new CA and certificates. After a failure, nothing new is left.
@@ -194,7 +195,7 @@ int start(const connection_settings& with, const ensemble_request& asked) {
   const auto query = member_query::prepare(*members, with, default_query_timeout);
   if (!query) return exit_status::failure;
   const auto timeout = std::chrono::ceil<std::chrono::milliseconds>(with.timeout.value_or(60s));
-  return start_ensemble(*members, *query, asked.member, asked.folder, timeout, asked.installation);
+  return start_ensemble(*members, *query, asked.member, asked.folder, timeout, asked.installation, asked.is_new);
 }
 
 int stop(const ensemble_request& asked) {
@@ -263,6 +264,9 @@ void add_ensemble_command(CLI::App& app, command_line& line) {
   auto* starting = add_action(*ensemble, "start",
                               "Start the servers, and wait until they are serving if a quorum can be reached", asked);
   one_member(starting);
+  starting->add_flag("--new", asked->is_new,
+                     "Let servers without data vote, for the first start of a new ensemble on several hosts.\n"
+                     "Never give it to a server that replaces another one");
   for (auto* action : {making, starting}) {
     action
         ->add_option("--zookeeper", asked->installation,

@@ -54,12 +54,13 @@ std::string problem_with_files_of(const ensemble_member& one) {
 class starter {
  public:
   starter(const members_list& members, const member_query& query, std::size_t only, const std::string& folder,
-          std::chrono::milliseconds timeout, const std::string& installation)
+          std::chrono::milliseconds timeout, const std::string& installation, bool is_new)
       : members_(members),
         query_(query),
         folder_(folder),
         until_(std::chrono::steady_clock::now() + timeout),
-        releases_(installation) {
+        releases_(installation),
+        is_new_(is_new) {
     for (const auto& one : members) {
       if (only == 0 || only == one.number()) meant_.push_back(&one);
     }
@@ -68,7 +69,9 @@ class starter {
 
   int run() {
     for (const auto* one : meant_) {
-      const std::string problem = member_runs(*one) ? "" : problem_with_files_of(*one);
+      if (member_runs(*one)) continue;
+      std::string problem = problem_with_files_of(*one);
+      if (problem.empty() && one->votes()) problem = problem_with_data_of(*one);
       if (problem.empty()) continue;
       return exit_with(exit_status::failure, "ensemble: {}", printable(problem));
     }
@@ -101,6 +104,41 @@ class starter {
   }
   [[nodiscard]] std::size_t majority() const { return members_.front().voters() / 2 + 1; }
 
+  /// Says why the voter must not start, because the ensemble could lose committed writes. Returns "" if it may.
+  [[nodiscard]] std::string problem_with_data_of(const ensemble_member& one) const {
+    const std::string data = one.config().value("dataDir");
+    if (one.has_lost_logs()) {
+      return fmt::format(
+          "member {} has run before, but its transaction logs in {}/version-2 are missing; mount their disk. If they "
+          "are lost, {}",
+          one.number(), one.config().value("dataLogDir"),
+          one.voters() > 1 ? fmt::format("move {}/version-2 away, so that it copies the other servers' data", data)
+                           : "restore a backup, or create that directory to lose all writes since the last snapshot");
+    }
+    // An option that stayed in a start script would let the server vote after the loss of its disk.
+    if (is_new_ && std::ranges::all_of(meant_, [](const auto* any) { return any->has_data(); }))
+      return fmt::format("member {} has data; start it without --new", one.number());
+    if (is_new_) return {};
+    std::error_code none;
+    const bool never_ran = exists(one.directory() / "data/initialize", none) && !exists(one.log(), none);
+    // A committed write may be on no other disk than those of a quorum.
+    if (one.lacks_data_directory() && !never_ran &&
+        count([](const auto& any) { return any.votes() && any.lacks_data_directory(); }) >= majority()) {
+      return fmt::format(
+          "the data of member {} in {} is missing, and no other server is certain to have a copy; mount its disk, or "
+          "restore a backup. To accept the loss, give --new",
+          one.number(), data);
+    }
+    // The files of init look the same in a new ensemble and on a new disk, but only the latter can follow a leader.
+    if (!one.needs_data_to_vote() || one.has_snapshot() || !exists(one.initialize_file(), none)) return {};
+    const auto here = count([](const auto& any) { return any.votes() && any.has_snapshot(); });
+    if (here >= majority() || reaches_quorum(remote_voters(), majority() - here)) return {};
+    return fmt::format(
+        "member {} has no data, and the other voters have no quorum. If the whole ensemble is new, give --new. If this "
+        "server replaces one that has lost its disk, start the others first, because its vote could discard their data",
+        one.number());
+  }
+
   /// Starts it, or leaves it to a later call. @return exit_status::ok, or why it never will.
   int try_to_start(const ensemble_member& one, const std::vector<member_status>& answers) {
     if (one.lost()) {
@@ -117,7 +155,8 @@ class starter {
     if (const auto usable = releases_.check(one, members_); !usable) return complain(usable.error());
     if (const auto stopped = one.stop_stray(std::chrono::seconds(10)); !stopped) return complain(stopped.error());
     if (when == turn::later) return exit_status::ok;
-    const auto started = releases_.start(one, members_);
+    auto started = one.needs_data_to_vote() ? one.set_initialize_file(is_new_) : result<void>();
+    if (started) started = releases_.start(one, members_);
     if (!started) return complain(started.error());
     started_.insert(&one);
     return exit_status::ok;
@@ -200,8 +239,8 @@ class starter {
       if (!one->needs_data_to_vote() || !member_runs(*one) || one->has_snapshot()) continue;
       text += fmt::format(
           "member {} has no data, so it does not vote, and waits until the other servers have a leader. Only if the "
-          "whole ensemble is new, stop the member, create the empty file {}, and start it again\n",
-          one->number(), printable(one->initialize_file().string()));
+          "whole ensemble is new, stop the member, and start it with --new\n",
+          one->number());
     }
     return text;
   }
@@ -216,6 +255,7 @@ class starter {
   const std::string& folder_;
   const std::chrono::steady_clock::time_point until_;
   member_releases releases_;
+  const bool is_new_;
   std::vector<const ensemble_member*> meant_;      ///< Those with data first.
   std::set<const ensemble_member*> started_ = {};  ///< By us: if such a one ends, that is a failure.
   bool expects_service_ = false;                   ///< A quorum with voters on other hosts was found.
@@ -224,8 +264,8 @@ class starter {
 }  // namespace
 
 int start_ensemble(const members_list& members, const member_query& query, std::size_t only, const std::string& folder,
-                   std::chrono::milliseconds timeout, const std::string& installation) {
-  return starter(members, query, only, folder, timeout, installation).run();
+                   std::chrono::milliseconds timeout, const std::string& installation, bool is_new) {
+  return starter(members, query, only, folder, timeout, installation, is_new).run();
 }
 
 }  // namespace zkr::cli

@@ -19,8 +19,10 @@ namespace zkr::cli {
 ///
 /// @param only  the number of the one that is meant; 0: all.
 /// @param installation  The value of --zookeeper, or empty.
+/// @param is_new  The user says that the ensemble has never held data, so members without data may vote.
 /// @return      the exit status; standard error says what went wrong.
 int start_ensemble(const std::vector<testing::ensemble_member>& members, const member_query& query, std::size_t only,
-                   const std::string& folder, std::chrono::milliseconds timeout, const std::string& installation);
+                   const std::string& folder, std::chrono::milliseconds timeout, const std::string& installation,
+                   bool is_new);
 
 }  // namespace zkr::cli

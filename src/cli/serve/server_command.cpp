@@ -17,6 +17,7 @@
 #include "cli/serve/server_request.hpp"
 #include "core/log_line.hpp"
 #include "core/platform/system_calls.hpp"
+#include "core/servers/published_config.hpp"
 #include "server/config/zoo_cfg.hpp"
 #include "server/requests/event_log.hpp"
 #include "server/storage/data_folder.hpp"
@@ -106,6 +107,10 @@ int serve(const backend::configuration& from, const server_request& asked) {
                      listening ? "; see --port and --address" : "");
   }
   std::string says = fmt::format("listening on {}{}\n", started->connect_string(), options.only_tls ? ", by TLS" : "");
+  if (detail::host_and_port{options.address, 0}.is_wildcard()) {  // Scripts connect to the address in the first line.
+    says += fmt::format("also listening on all other addresses of this host, as {}:{}\n",
+                        options.address.find(':') == std::string::npos ? "0.0.0.0" : "[::]", started->port());
+  }
   if (options.tls && !options.only_tls) says += fmt::format("listening by TLS on port {}\n", started->secure_port());
   auto faults = asked.faults ? open_fault_port(*started) : server_port();
   if (!faults) return exit_with(exit_status::failure, "server: {}", printable(faults.error().message()));

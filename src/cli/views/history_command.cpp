@@ -14,8 +14,6 @@ int show_history(const connection_settings& settings, const std::string& path, b
   if (!with) return exit_status::failure;
   const auto job = read_job(*with, path);
   if (!job) return complain(job.error());
-  if (job->runs.empty())
-    return exit_with(exit_status::failure, "{} has no job history; check the path", printable(path));
   if (as_json) return print_json(runs_json(job->runs));
   return print_raw(runs_table(job->runs));
 }

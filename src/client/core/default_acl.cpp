@@ -6,8 +6,9 @@ namespace {
 error missing_default_acl(std::string_view operation) {
   return error(errc::invalid_argument, operation, {},
                "default_acl: a client with credentials must choose the ACL of its new znodes; set "
-               "client_options::default_acl, for example to creator_all_acl() or open_acl(), which a URI or "
-               "ZKR_DEFAULT_ACL calls creator and open");
+               "client_options::default_acl, for example to creator_all_acl() or open_acl(). For from_uri, add "
+               "default_acl=creator or "
+               "open to the URI; only from_env reads ZKR_DEFAULT_ACL");
 }
 
 }  // namespace

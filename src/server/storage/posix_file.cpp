@@ -112,7 +112,7 @@ int flags_of(open_mode mode) noexcept {
 class posix_file_system final : public file_system {
  public:
   result<std::unique_ptr<file>> open(const std::string& path, open_mode mode) override {
-    descriptor opened(::open(path.c_str(), flags_of(mode), 0644));
+    descriptor opened(::open(path.c_str(), flags_of(mode), 0640));
     if (!opened) return failure("open", path);
     return std::unique_ptr<file>(std::make_unique<posix_file>(std::move(opened), path));
   }
@@ -170,7 +170,7 @@ class posix_file_system final : public file_system {
     const std::string parent = path.substr(0, path.rfind('/') + 1) + ".";
     auto directory = local_descriptor::from([&] { return ::open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC); });
     if (directory && ::flock(directory.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) return in_use;
-    auto held = local_descriptor::from([&] { return ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644); });
+    auto held = local_descriptor::from([&] { return ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0640); });
     if (!held) return failure("open", path);
     if (::flock(held.get(), LOCK_EX | LOCK_NB) != 0) return errno == EWOULDBLOCK ? in_use : failure("lock", path);
     return std::unique_ptr<folder_lock>(std::make_unique<posix_lock>(std::move(directory), std::move(held), path));

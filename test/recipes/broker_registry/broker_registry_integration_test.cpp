@@ -145,15 +145,19 @@ TEST_F(Brokers, another_kind_of_file_is_not_overwritten) {
   EXPECT_EQ(content_of(file), "broker.id=7\n");
 }
 
-TEST_F(Brokers, a_missing_host_is_filled_in_and_an_unusable_endpoint_is_reported) {
+TEST_F(Brokers, a_missing_or_wildcard_host_is_filled_in_and_an_unusable_endpoint_is_reported) {
   auto registered = registry(one).register_broker(7, listening_at("")).value();
   EXPECT_EQ(registry(one).brokers().value().at(0).info.endpoints.at(0).host, recipes::this_incarnation(1s).host);
-  EXPECT_EQ(told->all(), "");
-  EXPECT_TRUE(registry(one).register_broker(8, listening_at("0.0.0.0")));
-  EXPECT_TRUE(registry(one).register_broker(9, {.endpoints = {{.host = "h"}}}));
+  const auto bound = registry(one).register_broker(8, listening_at("0.0.0.0")).value();
   EXPECT_TRUE(registered.set_data(to_json(listening_at("::"))));
-  for (const char* what : {"the address 0.0.0.0;", "the port 0;", "the address ::;"})
-    EXPECT_THAT(told->all(), HasSubstr(what));
+  for (const auto& path : {registered.path(), bound.path()}) {
+    const auto data = one.get(path).value().data;
+    EXPECT_EQ(parse_broker(data).value().endpoints.at(0).host, recipes::this_incarnation(1s).host);
+    EXPECT_THAT(data, ::testing::Not(::testing::AnyOf(HasSubstr("0.0.0.0"), HasSubstr("::"))));
+  }
+  EXPECT_EQ(told->all(), "");
+  EXPECT_TRUE(registry(one).register_broker(9, {.endpoints = {{.host = "h"}}}));
+  EXPECT_THAT(told->all(), HasSubstr("the port 0;"));
 }
 
 TEST_F(Brokers, a_holder_that_lives_is_waited_for_and_named) {

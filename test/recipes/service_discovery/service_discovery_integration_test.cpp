@@ -120,18 +120,20 @@ TEST_F(Services, id_and_time_are_given_where_they_are_missing) {
   EXPECT_EQ(theirs.instance("shop", first.instance().id).value().instance, first.instance());
 }
 
-TEST_F(Services, a_missing_address_is_filled_in_and_an_unusable_endpoint_is_reported) {
+TEST_F(Services, a_missing_or_wildcard_address_is_filled_in_and_an_unusable_endpoint_is_reported) {
   utsname host{};
   ASSERT_EQ(::uname(&host), 0);
   auto kept = theirs.register_service({.name = "shop", .id = "a", .port = 80}).value();
   EXPECT_EQ(kept.instance().address, host.nodename);
   kept.update({.name = "shop", .port = 81}).value();
   EXPECT_EQ(theirs.instance("shop", "a").value().instance.address, host.nodename);
+  const auto bound = theirs.register_service({.name = "shop", .id = "b", .address = "0.0.0.0"}).value();
+  kept.update({.name = "shop", .address = "::"}).value();
+  for (const char* id : {"a", "b"}) EXPECT_EQ(theirs.instance("shop", id).value().instance.address, host.nodename);
   EXPECT_THAT(told->heard(), IsEmpty());
-  EXPECT_TRUE(theirs.register_service({.name = "shop", .id = "b", .address = "0.0.0.0"}));
   EXPECT_TRUE(kept.update({.name = "shop", .ssl_port = 0}));
   const auto unusable = std::to_string(static_cast<int>(errc::invalid_argument)) + " " + base;
-  EXPECT_THAT(told->heard(), ElementsAre(unusable + "/shop/b", unusable + "/shop/a"));
+  EXPECT_THAT(told->heard(), ElementsAre(unusable + "/shop/a"));
 }
 
 TEST_F(Services, an_update_keeps_who_it_is) {

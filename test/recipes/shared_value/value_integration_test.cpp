@@ -228,6 +228,14 @@ TEST_F(Values, counters_do_what_they_say) {
   EXPECT_EQ(code_of(mine.allocate(0)), errc::invalid_argument);
 }
 
+TEST_F(Values, a_blocking_read_of_a_counter_follows_its_asynchronous_additions) {
+  auto mine = counter(one);
+  for (int round = 1; round <= 5; ++round) {
+    for (int i = 0; i < 10; ++i) mine.async_add(1, nullptr);
+    EXPECT_EQ(mine.get().value(), 10 * round);
+  }
+}
+
 TEST_F(Values, threads_that_share_a_counter_get_different_sums_and_need_one_marker) {
   auto mine = counter(one);
   std::vector<std::atomic<int>> seen(200);

@@ -7,6 +7,7 @@ zkr_add_test(
   dispatch_threads_test.cpp
   duration_text_test.cpp
   error_test.cpp
+  log_line_test.cpp
   path_test.cpp
   result_test.cpp
   saved_text_test.cpp

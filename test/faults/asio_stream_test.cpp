@@ -10,6 +10,7 @@
 #include <asio/detached.hpp>
 #include <asio/experimental/awaitable_operators.hpp>
 #include <asio/io_context.hpp>
+#include <asio/redirect_error.hpp>
 #include <asio/steady_timer.hpp>
 #include <asio/strand.hpp>
 #include <asio/use_awaitable.hpp>
@@ -108,7 +109,9 @@ TEST_F(asio_streams, a_state_that_loses_the_race_against_a_timer_is_returned_aga
   const auto race = [&](const std::string& data) {
     asio::steady_timer timer(io, 1h);
     const auto wait = [&]() -> asio::awaitable<std::size_t> {
-      co_return (co_await (states.next(use_awaitable) || timer.async_wait(use_awaitable))).index();
+      asio::error_code ignored;
+      auto expires = timer.async_wait(asio::redirect_error(use_awaitable, ignored));
+      co_return (co_await (states.next(use_awaitable) || std::move(expires))).index();
     };
     auto winner = asio::co_spawn(io, wait(), use_future);
     io.restart();

@@ -98,9 +98,9 @@ class config_test(tool_test):
             self.assertEqual(self.config("get"), "dir=C:\\\\new\n")
 
     def test_many_windows_paths_take_linear_time(self):
-        lines = [f"a{n}=x\n" for n in range(100_000)] + [f"b{n}=C:\\x5c\n" for n in range(100_000)] + ["c=D:\\new\n"]
+        lines = [f"a{n}=C:\\new\n" for n in range(200_000)] + ["b=C:\\\\new\n", "c=D:\\new\n"]
         (self.folder / "a.conf").write_text("".join(lines))
-        self.fails(1, "line 200001", "config", "publish", PATH, self.folder / "a.conf")
+        self.fails(1, "line 200002", "config", "publish", PATH, self.folder / "a.conf")
 
     def test_a_comment_after_a_value_is_named_as_the_cause(self):
         for text in b"host = a # main\n", b'host = "a"\n':

@@ -277,7 +277,7 @@ class on_apache(hosts_test):
         self.must("start --new", 1, 3)
         self.at(3, "create", "/earlier")
         self.must("stop", 3)
-        self.must("start", 2)
+        self.must("start --new", 2)
         self.at(2, "create", "/committed", "yes")
         self.must("stop", 1, 2)
         shutil.rmtree(self.members[2] / "data")

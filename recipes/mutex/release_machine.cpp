@@ -1,5 +1,7 @@
 #include "recipes/mutex/release_machine.hpp"
 
+#include <sstream>
+
 #include "recipes/common/queue/reservation_name.hpp"
 #include "recipes/mutex/reservation.hpp"
 #include "zkrecipes/path.hpp"
@@ -21,13 +23,29 @@ void release_machine::begin() {
 void release_machine::on_lock_listed(settled<child_list> children) {
   if (!children) return fail(children.is(errc::no_node) ? not_reserved(path(), reservation_id_) : children.error());
   const auto key = reservation_key(reservation_id_);
+  std::vector<std::string> pads;
   for (const auto& name : children->names) {
+    if (is_pad(name) && name.find(pad_label(1)) != std::string::npos) pads.push_back(name);
     const auto found = reservation_name::parse(name);
     if (!found || found->key != key) continue;
     reservation_ = join_path(path(), name);
     return list_steps();
   }
-  fail(not_reserved(path(), reservation_id_));
+  look_for_waiter(std::move(pads));
+}
+
+void release_machine::look_for_waiter(std::vector<std::string> pads) {
+  if (pads.empty()) return fail(not_reserved(path(), reservation_id_));
+  auto pad = join_path(path(), pads.back());
+  pads.pop_back();
+  ask(read_node{std::move(pad)}, [this, pads = std::move(pads)](settled<node> found) {
+    if (found.is(errc::no_node)) return begin();  // It may have become our reservation.
+    if (!found || found->data != reservation_id_) return look_for_waiter(pads);
+    std::ostringstream text;
+    text << "a call of reserve for \"" << reservation_id_ << "\" is still waiting, and will take the lock; stop the "
+         << "process with session 0x" << std::hex << found->stat.ephemeral_owner << ", and release again";
+    fail(own_error(errc::invalid_state, text.str()));
+  });
 }
 
 void release_machine::list_steps() {

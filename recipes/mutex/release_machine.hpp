@@ -1,6 +1,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "zkrecipes/recipes/settled_machine.hpp"
 
@@ -14,6 +15,8 @@ class release_machine final : public settled_machine {
  private:
   void begin() override;
   void on_lock_listed(settled<child_list> children);
+  /// Fails, with another error if one of these pads belongs to a call of `reserve` with our ID.
+  void look_for_waiter(std::vector<std::string> pads);
   void list_steps();
   void on_steps(settled<child_list> steps);
   void on_removed(settled<reply_value> removed);

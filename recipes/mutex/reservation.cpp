@@ -6,6 +6,7 @@
 #include "recipes/mutex/release_machine.hpp"
 #include "recipes/mutex/reserve_machine.hpp"
 #include "recipes/mutex/step_machine.hpp"
+#include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
@@ -67,6 +68,18 @@ void start_step(const operations& client, const mutex_options& at, std::string i
               limited_if_once(std::move(wait), patience), lock_of);
 }
 
+std::int64_t step_number(std::string_view holder) {
+  if (holder.empty() || !is_reservation(parent_path(holder))) return 0;
+  return std::int64_t{1} + parse_sequence(node_name(holder), mutex_marker).value_or(0);
+}
+
+transaction mark_of_running_step(const std::string& reservation, const acl_list& acl) {
+  const auto child = join_path(reservation, "running");
+  transaction writes;
+  writes.create(child, "", {.acl = acl}).remove(child);
+  return writes;
+}
+
 error not_reserved(const std::string& lock, const std::string& id) {
   return error(errc::ownership_lost, "mutex", lock,
                "the lock is not reserved for \"" + id +
@@ -74,6 +87,8 @@ error not_reserved(const std::string& lock, const std::string& id) {
 }
 
 }  // namespace recipes
+
+std::int64_t held_lock::step() const { return recipes::step_number(path()); }
 
 result<std::int64_t> mutex::reserve(std::string id, duration idle_limit, call_options wait) {
   return recipes::block_on<std::int64_t>(client_, "mutex", [&](handler<std::int64_t> done) {

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "recipes/common/queue/queue_machine.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
@@ -14,6 +15,13 @@ void start_reserve(const operations& client, const mutex_options& at, std::strin
                    queue_patience patience, handler<maybe<std::int64_t>> done, call_options wait);
 void start_step(const operations& client, const mutex_options& at, std::string id, queue_patience patience,
                 handler<maybe<held_lock>> done, call_options wait);
+
+/// Returns held_lock::step() for the znode of a holder.
+[[nodiscard]] std::int64_t step_number(std::string_view holder);
+
+/// Raises the `pzxid` of a reservation above its `mzxid`, which tells a waiter that a step has not ended in order. Apache
+/// does that when it deletes the znode of a killed step, but ClickHouse Keeper does it only when it creates a child.
+[[nodiscard]] transaction mark_of_running_step(const std::string& reservation, const acl_list& acl);
 
 /// The error of a step or a release that does not find its reservation.
 [[nodiscard]] error not_reserved(const std::string& lock, const std::string& id);

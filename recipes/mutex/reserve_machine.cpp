@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "recipes/mutex/reservation.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::recipes {
@@ -74,7 +75,7 @@ void reserve_machine::on_join_lost(const std::vector<std::string>& stems) {
 
 void reserve_machine::find_position(const std::vector<contender>& queue) {
   const auto first = queue.empty() ? std::nullopt : reservation_name::parse(queue.front().name);
-  if (first && first->key == name_.key) return adopt(join_path(path(), queue.front().name), first->token);
+  if (first && first->key == name_.key) return adopt(join_path(path(), queue.front().name), *first);
   // Our own pads follow our znode, so any earlier pad is another call's.
   const auto is_own = [this](const contender& one) { return own_ && one.name == node_name(own_->path); };
   is_behind_a_call_ = std::any_of(queue.begin(), std::ranges::find_if(queue, is_own),
@@ -85,11 +86,20 @@ void reserve_machine::find_position(const std::vector<contender>& queue) {
 }
 
 /// The write stops a deletion that is still on its way, from an earlier release or from a waiter that found it idle.
-void reserve_machine::adopt(const std::string& reservation, std::int64_t token) {
+void reserve_machine::adopt(const std::string& reservation, const reservation_name& stored) {
+  if (stored.idle_limit && (!name_.idle_limit || *stored.idle_limit < *name_.idle_limit)) {
+    return leave_with(own_error(errc::invalid_state, "the lock is already reserved for \"" + settings().id +
+                                                         "\" with the shorter idle limit of " +
+                                                         std::to_string(stored.idle_limit->count()) +
+                                                         "s; ask for that limit, or release the reservation first"));
+  }
+  const auto token = stored.token;
   enter("adopting");
-  const auto then = [this, token](settled<stat_t> touched) {
-    if (touched) return succeed_with(token);
-    touched.is(errc::no_node) ? list() : leave_with(touched.error());
+  const auto then = [this, reservation, token](settled<stat_t> touched) {
+    if (!touched) return touched.is(errc::no_node) ? list() : leave_with(touched.error());
+    if (touched->num_children == 0) return succeed_with(token);
+    send_write(commit{mark_of_running_step(reservation, settings().acl)},
+               late_copy::accepted("It restarts the reservation's idle time."), [this, token] { succeed_with(token); });
   };
   send_write(set_data{reservation, settings().id}, late_copy::accepted("It restarts the reservation's idle time."),
              then);

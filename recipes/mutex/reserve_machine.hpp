@@ -34,7 +34,7 @@ class reserve_machine final : public queue_machine {
   void on_joined(const std::string& stem, settled<committed> made);
   void on_join_lost(const std::vector<std::string>& stems);
   void on_own_stat(settled<stat_t> own);
-  void adopt(const std::string& reservation, std::int64_t token);
+  void adopt(const std::string& reservation, const reservation_name& stored);
   void stop_conversion();
   void succeed_with(std::int64_t token);
 

@@ -52,6 +52,9 @@ void step_machine::on_turn() {
 
 void step_machine::on_touched(settled<committed> touched) {
   if (!touched) return touched.is(errc::no_node) ? rejoin() : leave_with(touched.error());
+  send_write(
+      commit{mark_of_running_step(settings().path, settings().acl)},
+      late_copy::accepted("It restarts the reservation's idle time."), [] {}, {}, lasting::session);
   ask_for_grant({.path = own_->path, .fencing_token = token_, .check_path = own_->path});
 }
 

@@ -42,7 +42,8 @@ Examples:
 
 void add_common_options(CLI::App& app, connection_settings& with) {
   app.add_option("--servers", with.servers,
-                 "Servers to connect to: HOST[:PORT],...[/CHROOT] or a zk:// URI (default: 127.0.0.1:2181)")
+                 "Servers to connect to: HOST[:PORT],...[/CHROOT] or a zk:// URI.\n"
+                 "Commands that hold or reserve something require it; the others default to 127.0.0.1:2181")
       ->envname("ZKR_SERVERS")
       ->type_name("HOSTS");
   add_duration(app, "--session-timeout", &with.session_timeout,
@@ -183,6 +184,7 @@ int run_tool(int argc, char** argv) {
   note_parsed_options(app, line);
   if (const int ready = take_uri(line.with); ready != exit_status::ok) return ready;
   if (const int ready = take_library_variables(line.with); ready != exit_status::ok) return ready;
+  if (app.count("--servers") != 0) export_servers(line.with);
   if (!line.with.login && line.is_typed("--password-file"))
     return usage_error(app, "--password-file needs a user name; give it with --login or ZKR_LOGIN_USER");
   if (const int ready = prepare_identity(line.with); ready != exit_status::ok) return ready;

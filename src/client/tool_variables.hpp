@@ -15,7 +15,7 @@ namespace zkr::detail {
 inline constexpr auto passed_variables = std::to_array<std::string_view>(
     {"ZKR_ATTEMPT", "ZKR_CHECKPOINT_FILE", "ZKR_EVENT", "ZKR_FENCING_TOKEN", "ZKR_FILE", "ZKR_ID", "ZKR_NODE",
      "ZKR_OUTER_CONFIG", "ZKR_OUTER_NODES", "ZKR_PARTITION", "ZKR_PATH", "ZKR_SCHEDULED", "ZKR_SCHEDULED_MS",
-     "ZKR_SERVERS", "ZKR_TASK_ATTEMPT", "ZKR_TASK_ID", "ZKR_VERSION"});
+     "ZKR_SERVERS", "ZKR_STEP", "ZKR_TASK_ATTEMPT", "ZKR_TASK_ID", "ZKR_VERSION"});
 
 [[nodiscard]] inline bool is_passed_variable(std::string_view name) {
   return std::ranges::find(passed_variables, name) != passed_variables.end();

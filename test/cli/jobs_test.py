@@ -5,6 +5,7 @@ import json
 import os
 import pty
 import subprocess
+import time
 import unittest
 
 from node_requests import delete_unasked
@@ -109,6 +110,18 @@ class jobs(tool_test):
             self.fails(2, "--once-per", "lock", "/x", "--once-per", "1h", *options, "--", "true")
         self.fails(2, "a second or longer", "lock", "/x", "--once-per", "500us", "--", "true")
 
+    def test_commands_that_hold_something_have_no_default_servers(self):
+        """Without that check, the missing files would still keep the tool from connecting."""
+        for words in ("lock /l -- /missing", "elect /l -- /missing", "cron /l @daily -- /missing", "register /l -- /missing",
+                      "queue work /q -- /missing", "shard /g --count 1 -- /missing", "reserve /l a --idle-limit 1h --session-file /missing/file"):
+            self.fails(2, "no servers are named", *words.split(), env={"ZKR_SERVERS": ""})
+
+    def test_command_inherits_the_servers_without_secrets(self):
+        self.succeeds("create", "/app")
+        show = ("--servers", f"zk://{self.servers}/app?auth=digest:ann:secret", "lock", "/l", "--acl", "world:anyone:cdrwa", "printenv", "ZKR_SERVERS")
+        self.assertEqual(self.succeeds(*show, env={"ZKR_SERVERS": ""}), f"{self.servers}/app\n")
+        self.assertEqual(self.succeeds(*show), f"{self.servers}\n")
+
     def test_server_that_is_down_is_no_lock_that_is_held(self):
         self.fails(1, "no server answered", "--servers", "127.0.0.1:1", "--timeout", "300ms", "lock", "/x", "--", "true")
 
@@ -120,16 +133,18 @@ class schedules(tool_test):
         run = self.zkr("check", "--job", "/job", *options)
         return run.returncode, run.stdout.decode()
 
-    def test_a_zone_that_cron_ignores_is_named(self):
+    def test_a_zone_that_cron_ignores_is_ignored_too(self):
         """The schedule fires in each minute of two hours of the system's zone."""
         hour = int(subprocess.check_output(["date", "+%H"], env={"PATH": os.environ["PATH"]}))
         there = int(subprocess.check_output(["date", "+%H"], env=os.environ | {"TZ": "Asia/Tokyo"}))
         zone = "Asia/Tokyo" if 4 <= (there - hour) % 24 <= 20 else "America/Chicago"
         words = ["--schedule", f"* {hour},{(hour + 1) % 24} * * *"]
+        show = ["--", "printenv", "ZKR_SCHEDULED_MS"]
         for number, missed in enumerate(("latest", "skip")):
-            run = self.zkr("lock", f"/job{number}", *words, "--missed", missed, "--", "true", env={"TZ": zone})
-            self.assertRegex(run.stderr.decode(), f"TZ={zone}.*cron ignores TZ.*--time-zone")
-        self.succeeds("lock", "/named", *words, "--time-zone", zone, "--", "true", env={"TZ": zone})
+            firing = self.succeeds("lock", f"/job{number}", *words, "--missed", missed, *show, env={"TZ": zone})
+            self.assertLess(time.time() - int(firing) / 1000, 600)
+        firing = self.succeeds("lock", "/named", *words, "--time-zone", zone, *show, env={"TZ": zone})
+        self.assertGreater(time.time() - int(firing) / 1000, 3600)
         self.succeeds("lock", "/always", "--schedule", "* * * * *", "--", "true", env={"TZ": zone})
 
     def test_crontab_line_runs_each_firing_once(self):

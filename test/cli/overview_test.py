@@ -410,6 +410,8 @@ class formats(fleet_test):
                                           for name in ("tasks", "taken", "later", "dead", "workers", "idle", "producers"))])
         self.create_all(*(queue(f"/q{number}") for number in range(1500)))
         self.make_dead_letter("/z")
+        for number in range(12):  # Healthy locks take no queue's room, and do not count as omitted.
+            self.succeeds("reserve", f"/a{number}", "run", "--idle-limit", "1h")
         run = self.zkr("overview", "--prometheus")
         lines = [line for line in run.stdout.decode().splitlines() if "{path=" in line]
         found = samples(run.stdout.decode())

@@ -171,9 +171,9 @@ class registering(tree_test):
         wait_until(lambda: not self.busy(), "all processes to exit")
 
     def test_processes_that_keep_forking(self):
-        holder = self.run_script(f"{sys.executable} hopper.py &\n"
+        holder = self.run_script(f"{sys.executable} hopper.py 2>/dev/null &\n"
                                  "setsid sh -c 'trap \"\" TERM; echo $$ >breeder.pid; "
-                                 "while [ -e worker ]; do setsid sleep 1 & sleep 0.01; done' &")
+                                 "while [ -e worker ]; do setsid sleep 1 & sleep 0.01; done' 2>/dev/null &")
         self.pid_of("hopper")
         self.adopt("breeder")
         self.assert_handoff(holder, 0, self.finish)
@@ -288,9 +288,31 @@ class unfinished_work(tree_test):
 
     def test_cron_waits_for_work_in_another_process_group(self):
         self.verb = "cron"
-        holder = self.start_work("@every 1s", wrapper="timeout 600")
+        holder = self.start_work("@every 1h", "--start-within", "2h", wrapper="timeout 600")
         self.verb = "lock"
         self.assert_finishes(holder)
+
+    def test_lock_is_kept_for_work_whose_session_leader_has_exited(self):
+        """`su -c` starts its command in this way."""
+        holder = self.start_work(wrapper="""setsid -w sh -c '"$@" &' -""")
+        self.assert_finishes(holder)
+        self.assertEqual(holder.wait(), 0)
+
+    def test_daemon_that_has_forked_twice_does_not_keep_the_lock(self):
+        for errors, self.tool in (("2>/dev/null", (TOOL,)), ("2<>/dev/null", ("sh", "-c", 'exec "$@" 2>/dev/null', "-", TOOL))):
+            run = self.start(*self.tool, "lock", "/j/x", "-c", f"setsid -w sh -c 'sleep 600 {errors} &'", env=self.env)
+            self.assertEqual(run.wait(), 0)
+
+    def test_work_that_outlasts_a_period_fails_the_run(self):
+        for self.verb, options in (("lock", ["--once-per", "1s"]), ("lock", ["--schedule", "@every 1s"]), ("cron", ["@every 1s"])):
+            self.zkr("rm", "-r", "/j")
+            holder = self.start(TOOL, self.verb, "/j/x", *options, "--", "sh", "-c", "sleep 600 & echo ran", env=self.env)
+            if self.verb == "cron":
+                wait_until(lambda: holder.out().count("ran") > 1, "the next firing")
+            else:
+                self.assertEqual(holder.wait(), 128 + signal.SIGTERM)
+            self.assertRegex(holder.err(), r"left running: \d+ \(sleep\)")
+            self.assertIn(128 + signal.SIGTERM, self.statuses())
 
     def test_signal_fails_the_run(self):
         holder = self.start_work()

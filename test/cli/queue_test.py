@@ -162,6 +162,14 @@ class queue(tool_test):
         self.assertEqual(run.stdout, b"tidy\n")  # the time to exit follows the limit
         self.assertEqual(self.status()["dead_letters"][0]["reason"], "the task exceeded its time limit")
 
+    def test_a_task_includes_its_background_processes_but_no_daemon(self):
+        self.succeeds("queue", "put", "/q", "setsid sleep 600 & echo daemon", "(sleep 4; echo work) &")
+        self.assertEqual(self.drain("--attempts", "1", "--", "sh").stdout, b"daemon\nwork\n")
+        self.assertEqual(self.status()["stored"], 0)
+        self.succeeds("queue", "put", "/q", "sleep 600 &")
+        self.drain("--attempts", "1", "--time-limit", "1s", "--", "sh")
+        self.assertEqual(self.status()["dead_letters"][0]["reason"], "the task exceeded its time limit")
+
     def test_the_task_of_a_stopped_worker_returns_without_a_failed_attempt(self):
         self.succeeds("queue", "put", "/q", "a")
         worker, _ = self.hold_a_task("exec sleep 600")

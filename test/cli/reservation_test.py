@@ -5,6 +5,7 @@ import json
 import signal
 import unittest
 
+from servers import reserve_port
 from tool import TOOL, tool_test, wait_until
 
 ANN = {"ZKR_AUTH": "digest:ann:secret"}
@@ -42,7 +43,8 @@ class reservations(tool_test):
         self.fails(7, "timed out after 100ms", "reserve", "-w", "0.1", "-E", "7", "/l", "b", "--idle-limit", "1h")
         waiter = self.queue_up("lock", "/l", *self.exclusive())
         self.assertEqual(int(self.succeeds("lock", "/l", "--reserved", "run", *self.exclusive())), token)
-        self.assertEqual(self.reserve("/l"), token)
+        self.assertEqual(self.reserve("/l", "30m"), token)
+        self.fails(1, "shorter idle limit of 3600s", "reserve", "/l", "run", "--idle-limit", "never")
         self.fails(111, 'not reserved for "b"', "lock", "/l", "--reserved", "b", "echo", "ran")
         self.fails(111, 'not reserved for "b"', "release", "/l", "b")
         self.assertEqual(waiter.out(), "")
@@ -61,6 +63,53 @@ class reservations(tool_test):
         self.succeeds("lock", "/l", "--reserved", "run", *self.exclusive())
         self.assertFalse(self.is_free("/l"))
 
+    def test_steps_have_increasing_numbers_and_other_locks_have_zero(self):
+        self.reserve("/l")
+        step = ("lock", "/l", "--reserved", "run", "--")
+        first, second = (int(self.succeeds(*step, "printenv", "ZKR_STEP")) for _ in range(2))
+        self.assertTrue(0 < first < second)
+        self.assertEqual(self.succeeds(*step, TOOL, "lock", "/m", "printenv", "ZKR_STEP"), "0\n")
+
+    def nested(self, outer, inner):
+        return [*outer.split(), "--", TOOL, *inner.split()]
+
+    def test_a_call_that_would_wait_for_itself_is_refused(self):
+        self.reserve("/r")
+        step = "lock /r --reserved run"
+        for outer, inner in ((step, "lock /r true"), (step, "lock /r -s true"), (step, f"{step} true"), (step, "reserve /r b --idle-limit 1h"),
+                             ("lock /l", "lock /l true"), ("lock /l", "lock /l -s true"), ("lock /l -s", "lock /l true"),
+                             ("lock /l", "reserve /l run --idle-limit 1h"), ("lock /l", "elect /l -- true"), ("elect /l", "lock /l true"),
+                             ("lock /j --once-per 1h", "--timeout 1h cron /j @daily -- true"),
+                             ("lock /s --permits 2", f"lock /s --permits 2 -- {TOOL} lock /s --permits 2 true"),
+                             ("lock /app/l", f"--servers {self.servers}/app lock /l true")):
+            self.fails(1, "would wait for itself", *self.nested(outer, inner))
+        self.fails(110, "would wait for itself", *self.nested("lock /l", "lock /l -w 1h true"))
+
+    def test_a_nested_call_that_can_end_runs(self):
+        self.reserve("/r")
+        self.succeeds("create", "/app")
+        for outer, inner in (("lock /l -s", "lock /l -s true"), ("lock /s --permits 2", "lock /s --permits 2 true"),
+                             ("lock /r --reserved run", "reserve /r run --idle-limit 1h"), ("lock /l", "lock /l/below true"),
+                             ("lock /l", f"--servers {self.servers}/app lock /l true")):
+            self.succeeds(*self.nested(outer, inner))
+        self.succeeds("lock", "/l", "true", env={"ZKR_NODE": self.succeeds("lock", "/l", "printenv", "ZKR_NODE").strip()})
+
+    def test_release_names_a_call_that_still_waits(self):
+        self.holder("/l")
+        waiter = self.queue_up("reserve", "/l", "run", "--idle-limit", "never")
+        session = self.fails(1, '"run" is still waiting', "release", "/l", "run").split("session ")[1].split(",")[0]
+        self.assertIn(session, self.succeeds("who", "/l"))
+        waiter.send(signal.SIGTERM)
+        self.assertEqual(waiter.wait(), 110)
+        self.fails(111, "not reserved", "release", "/l", "run")
+
+    def test_release_waits_for_a_server(self):
+        port = str(reserve_port())
+        release = self.start(TOOL, "--servers", f"127.0.0.1:{port}", "release", "/l", "run")
+        wait_until(lambda: "still waiting" in release.err(), "the message")
+        self.start(TOOL, "server", "--port", port)
+        self.assertEqual(release.wait(), 111)
+
     def test_a_waiter_that_is_stopped_or_killed_leaves_nothing(self):
         self.holder("/l")
         for number, status in ((signal.SIGTERM, 110), (signal.SIGKILL, -signal.SIGKILL)):
@@ -73,7 +122,8 @@ class reservations(tool_test):
     def test_overview_warns_of_an_overdue_reservation_and_a_try_lock_takes_it(self):
         self.reserve("/l", "1s")
         wait_until(lambda: b"idle_reservation" in self.zkr("overview", "--json").stdout, "the warning")
-        wait_until(lambda: self.is_free("/l"), "the lock")
+        tried = wait_until(lambda: (run := self.zkr("lock", "-n", "/l", "true")).returncode == 0 and run, "the lock")
+        self.assertIn(b'ended the reservation of "run"', tried.stderr)
         self.fails(111, "idle for too long", "lock", "/l", "--reserved", "run", "true")
 
     def test_who_and_overview_show_one_healthy_lock_with_its_step(self):

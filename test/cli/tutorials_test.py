@@ -97,6 +97,41 @@ class tutorials(unittest.TestCase):
         run = command.replace("make-report", "echo done")
         # The run deletes the draft of an earlier run, but not that of a later one.
         self.run_step(f"touch .draft-1 .draft-9999 && {run} && cat report-* && echo .draft-*\n", "...: published\ndone\n.draft-9999")
+        late = "ZKR_ID=late ZKR_FENCING_TOKEN=99 ZKR_SCHEDULED=test ZKR_STEP={} sh publish.sh true"
+        self.run_step(f"{late.format(10)} && ! {late.format(9)}\n", "late: a later run has published")
+
+    def start_pipeline(self):
+        """Each step logs its name and its fence. `load-orders` hangs while the file `hang` exists, and then names its zkr."""
+        text = (DOCS / "job.md").read_text("utf-8").replace("21810", str(reserve_port()))
+        steps = STEP.findall(text)
+        self.start_shell()
+        for step in steps[:2] + [one for one in steps if "pipeline.sh" in one[0]]:
+            self.run_step(*step)
+        self.run_step("""
+            mkdir bin && PATH=$PWD/bin:$PATH
+            echo 'shift; exec env -i PATH="$PATH" sh -c "echo \\$\\$ > remote; exec $*"' > bin/ssh
+            echo 'echo "export $ZKR_FENCING_TOKEN.$ZKR_STEP" >> log' > bin/export-orders
+            echo 'echo "load $ZKR_FENCING_TOKEN.$ZKR_STEP" >> log; if rm hang 2>/dev/null; then echo hanging; exec sleep 600; fi' > bin/load-orders
+            chmod +x bin/*
+            host() { exec zkr lock /jobs/nightly --schedule '0 2 29 2 *' -- sh pipeline.sh; }
+            report() { echo steps: $(cut -d' ' -f1 log), tokens: $(cut -d' ' -f2 log | cut -d. -f1 | uniq | wc -l)
+                       cut -d' ' -f2 log | sort -CVu && zkr lock -n /warehouse true; }
+        """.rstrip() + "\n", "")
+
+    def test_the_pipeline_runs_once_on_two_hosts(self):
+        self.start_pipeline()
+        self.run_step("host & one=$!; host & wait $! && wait $one && report\n", "steps: export load, tokens: 1")
+
+    def test_the_pipeline_finishes_after_a_step_or_its_host_was_killed(self):
+        for victim, tokens in (("$(cat remote)", 2), ("$one", 1)):
+            self.start_pipeline()
+            self.run_step("touch hang; host & one=$!\n", "hanging")
+            self.run_step(f"host & kill -KILL {victim}; wait $! && report\n", f"steps: export load export load, tokens: {tokens}")
+
+    def test_a_pipeline_that_is_stopped_releases_its_reservation(self):
+        self.start_pipeline()
+        self.run_step("touch hang; host & one=$!\n", "hanging")
+        self.run_step("kill $one; ! wait $one && report\n", "steps: export load, tokens: 1")
 
 
 if __name__ == "__main__":

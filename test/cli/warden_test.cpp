@@ -34,8 +34,8 @@ class warden_table : public ::testing::Test {
       return timer->at == no_deadline ? "no-timer" : fmt::format("timer@{}ms", (timer->at - t0) / 1ms);
     }
     const auto& end = std::get<kill_policy::report>(action);
-    return fmt::format("report({},{})", end.wait_status ? fmt::to_string(*end.wait_status) : "-",
-                       end.ended_by_us ? "by-us" : "by-itself");
+    return fmt::format("report({},{}{})", end.wait_status ? fmt::to_string(*end.wait_status) : "-",
+                       end.ended_by_us ? "by-us" : "by-itself", end.work_ended_by != 0 ? ",unfinished" : "");
   }
 
   kill_policy warden_{kill_policy::settings{250ms, 500ms, 1s}};
@@ -45,6 +45,25 @@ TEST_F(warden_table, a_command_that_ends_by_itself_is_reported) {
   running();
   EXPECT_EQ(at(1s, kill_policy::command_ended{256, false}), "no-timer report(256,by-itself)");
   EXPECT_FALSE(warden_.busy());
+}
+
+TEST_F(warden_table, work_that_outlasts_its_limit_is_terminated_and_fails_the_run) {
+  warden_ = kill_policy({.leftover_wait = 3s, .work_wait = 5s});
+  running();
+  EXPECT_EQ(at(2s, kill_policy::command_ended{0, true}), "timer@9750ms");
+  EXPECT_EQ(at(6999ms, kill_policy::work_seen{true}), "timer@9750ms");
+  EXPECT_EQ(at(7s, kill_policy::work_seen{true}), "TERM CONT timer@7500ms");
+  EXPECT_EQ(at(7100ms, kill_policy::all_exited{}), "no-timer report(0,by-itself,unfinished)");
+}
+
+TEST_F(warden_table, a_daemon_at_the_limit_for_work_does_not_fail_the_run) {
+  warden_ = kill_policy({.leftover_wait = 3s, .work_wait = 1s});
+  running();
+  EXPECT_EQ(at(0s, kill_policy::command_ended{0, true}), "timer@9750ms");
+  EXPECT_EQ(at(2s, kill_policy::work_seen{true}), "timer@9750ms");
+  EXPECT_EQ(at(2100ms, kill_policy::work_seen{false}), "timer@5100ms");
+  EXPECT_EQ(at(5100ms, kill_policy::work_seen{false}), "TERM CONT timer@5600ms");
+  EXPECT_EQ(at(5200ms, kill_policy::all_exited{}), "no-timer report(0,by-itself)");
 }
 
 TEST_F(warden_table, a_renewal_moves_the_deadline) {

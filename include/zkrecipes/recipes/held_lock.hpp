@@ -3,6 +3,7 @@
 /// @file
 /// The types that the lock recipes return.
 
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -18,6 +19,10 @@ class [[nodiscard]] held_lock : public grant {
   held_lock() noexcept = default;
   /// Takes over a grant.
   explicit held_lock(grant&& given) noexcept : grant(std::move(given)) {}
+
+  /// Returns 0, or for a step of a reservation a number that is larger than those of its earlier steps. The steps share
+  /// their fencing_token(), so a resource has to compare the token first, and this number if the tokens are equal.
+  [[nodiscard]] std::int64_t step() const;
 };
 
 /// A process that holds or waits for a lock, as its znode shows it.

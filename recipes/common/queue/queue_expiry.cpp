@@ -28,7 +28,13 @@ bool queue_machine::follow_reservation(std::string_view first) {
   const auto name = reservation_name::parse(first);
   if (!name || !name->idle_limit || std::exchange(followed_token_, name->token) == name->token) return false;
   if (settings_.patience == queue_patience::once) enter(queue_state::expiring);
-  read_reservation({join_path(settings_.path, first), name->token, *name->idle_limit, own_->czxid});
+  const idle_reservation one{join_path(settings_.path, first), name->token, *name->idle_limit, own_->czxid};
+  if (own_->ctime == 0) {  // The reply to a create has no timestamps on ClickHouse Keeper 25.
+    ask_lasting(check_exists{own_->path}, [this, one](settled<stat_t> own) {
+      if (own && follows(one)) own_->ctime = own->ctime;
+    });
+  }
+  read_reservation(one);
   return true;
 }
 
@@ -63,7 +69,12 @@ void queue_machine::judge_reservation(idle_reservation one, const node& found) {
         pause, [this, one] { read_reservation(one); }, lasting::session);
     return;
   }
-  const auto then = [this, one](settled<reply_value> done) {
+  const auto then = [this, one, needs_touch, id = found.data](settled<reply_value> done) {
+    if (done && !needs_touch) {
+      report(own_error(errc::timed_out,
+                       "ended the reservation of \"" + id + "\", which had been idle for its limit of " +
+                           std::to_string(one.limit / std::chrono::seconds(1)) + "s; its work may be unfinished"));
+    }
     if (follows(one)) on_expiry_step(one, done ? nullptr : &done.error());
   };
   auto write = needs_touch ? set_at(one.path, found.data, stat.version) : remove_at(one.path, stat.version);

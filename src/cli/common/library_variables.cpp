@@ -73,6 +73,17 @@ int take_library_variables(connection_settings& with) {
   return exit_status::ok;
 }
 
+void export_servers(const connection_settings& with) {
+  if (variable_text("ZKR_SERVERS").empty()) ::setenv("ZKR_SERVERS", with.servers.c_str(), 1);
+}
+
+int require_named_servers(const connection_settings& with) {
+  if (!variable_text("ZKR_SERVERS").empty() || !with.servers_problem.empty()) return exit_status::ok;
+  return exit_with(exit_status::usage,
+                   "no servers are named, and this command has no default; give --servers, or set ZKR_SERVERS, which "
+                   "sudo and cron do not pass on");
+}
+
 bool may_close_on_crash() { return variable_text("ZKR_CLOSE_ON_CRASH") != "false"; }
 
 }  // namespace zkr::cli

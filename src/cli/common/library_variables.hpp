@@ -10,6 +10,11 @@ namespace zkr::cli {
 /// Says on standard error what is wrong. @return an exit status.
 [[nodiscard]] int take_library_variables(connection_settings& with);
 
+/// Puts the hosts and the chroot that the user has named into ZKR_SERVERS, unless that is set, so that COMMAND inherits them.
+void export_servers(const connection_settings& with);
+/// Rejects the default servers, after export_servers(). A lock on them would exclude no other host. @return an exit status.
+[[nodiscard]] int require_named_servers(const connection_settings& with);
+
 /// False after ZKR_CLOSE_ON_CRASH=false.
 [[nodiscard]] bool may_close_on_crash();
 

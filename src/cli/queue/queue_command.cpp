@@ -58,8 +58,9 @@ Examples:
 
 constexpr const char* queue_work_footer =
     R"(zkr runs COMMAND for one task at a time, with the task's data on standard input. Status 0 finishes
-the task, unless COMMAND leaves processes that zkr has to terminate. That, or any other status, is a
-failed attempt. COMMAND's environment contains ZKR_TASK_ID, ZKR_TASK_ATTEMPT, ZKR_FENCING_TOKEN,
+the task, and any other status is a failed attempt. As in zkr lock, background processes belong to
+the task. It fails if they outlast --time-limit, or without that option, if they outlast COMMAND by
+a minute. COMMAND's environment contains ZKR_TASK_ID, ZKR_TASK_ATTEMPT, ZKR_FENCING_TOKEN,
 ZKR_PATH, ZKR_NODE and ZKR_ID. zkr terminates COMMAND and its descendants before its lease runs out.
 If a worker dies after COMMAND has done its work, the task runs again, so COMMAND must be safe to
 repeat.

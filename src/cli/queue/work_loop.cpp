@@ -30,6 +30,8 @@ class work_loop final : public command_loop {
  private:
   /// How often --until-empty checks whether other workers have finished the remaining tasks.
   static constexpr duration empty_poll = 200ms;
+  /// How long the background processes of a task may outlast its command, if --time-limit does not end them.
+  static constexpr duration unlimited_task_wait = 1min;
 
   struct attempt {
     attempt(claimed_task claimed, const std::function<void()>& wake) : task(std::move(claimed)), lease(task, wake) {}
@@ -100,6 +102,7 @@ class work_loop final : public command_loop {
                                       {"ZKR_TASK_ATTEMPT", fmt::to_string(task.attempt())}},
                       .resource = "the claim on a task of " + printable(settings_.queue.path),
                       .lease = &attempt_->lease,
+                      .work_wait = settings_.queue.task_time_limit ? duration::max() : unlimited_task_wait,
                       .on_end = [this](const command_end& end) { on_command_end(end); }});
   }
 
@@ -127,11 +130,11 @@ class work_loop final : public command_loop {
     } else if (const auto fault = find_host_fault(end)) {
       give_up(fault->reason, after_failure::put_back);
       fail(fault->status);
+    } else if (end.cut_off && end.status == exit_status::signalled + SIGTERM) {
+      give_up("the command left processes that had to be terminated", after_failure::retry);
     } else if (end.status != 0) {
       give_up(fmt::format("the command exited with status {}", end.status),
               end.status == settings_.reject_status ? after_failure::dead_letter : after_failure::retry);
-    } else if (end.cut_off) {
-      give_up("the command left processes that had to be terminated", after_failure::retry);
     } else {  // without --timeout, the call ends with the session at the latest
       attempt_->task.async_finish(
           {}, on_loop([this](const auto& stored) { on_finished(stored); }),

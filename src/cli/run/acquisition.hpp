@@ -14,6 +14,17 @@
 
 namespace zkr::cli {
 
+/// The holders that a call waits for.
+struct blockers {
+  std::string directory = {};                                 ///< Where their znodes or reservations are.
+  std::function<bool(std::string_view znode)> includes = {};  ///< If it is empty, the call waits for every holder.
+  std::int32_t permits = 1;                                   ///< It waits if there are this many.
+};
+
+/// Whether such holders run this process as a part of their COMMAND, so that the call would never end.
+[[nodiscard]] bool waits_for_itself(operations on, const blockers& others, const call_options& wait);
+[[nodiscard]] bool is_step_of(std::string_view znode, const std::string& id);
+
 /// How the tool acquires a lock, a permit or the leadership, and the words that its messages use for it.
 struct acquisition {
   /// Starts to acquire it, with `acl` for new znodes. The handler runs on the client's executor. Only elections use `health`.
@@ -26,19 +37,18 @@ struct acquisition {
   std::string_view holding;        ///< "ID ..., fencing token N" and "ID no longer ..."
   holder_place place = holder_place::queue;
   bool checks_left_paths = true;  ///< See check_for_left_paths().
+  blockers blocked_by = {};
 };
 
 enum class lock_kind { exclusive, shared };
 /// What to do if another process holds the lock. With `try_once`, the acquisition fails with `cancelled`.
 enum class wait_mode { wait, try_once };
 
+[[nodiscard]] mutex_options exclusive_lock(const contender_options& contender);
 [[nodiscard]] acquisition leadership_acquisition(election_kind kind, const contender_options& contender,
                                                  const candidate_options& candidate);
 [[nodiscard]] acquisition lock_acquisition(lock_kind kind, const contender_options& contender, wait_mode mode);
 [[nodiscard]] acquisition permit_acquisition(std::int32_t permits, const contender_options& contender, wait_mode mode);
-/// Reserves the lock for the contender's ID, and stores the fencing token in `token`. The grant is empty.
-[[nodiscard]] acquisition reservation_acquisition(const contender_options& contender, duration idle_limit,
-                                                  wait_mode mode, const std::shared_ptr<std::int64_t>& token);
 /// Acquires the lock for one step of the reservation `id`.
 [[nodiscard]] acquisition step_acquisition(const contender_options& contender, const std::string& id, wait_mode mode);
 /// Acquires the lock of a job for one run, which it stores in `run`. The grant is empty if no firing is due.

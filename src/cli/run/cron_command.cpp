@@ -14,6 +14,8 @@ constexpr const char* cron_footer =
 under the lock PATH. A run that fails, or whose host fails, is repeated if --attempts allows it.
 `zkr history PATH` lists the runs, and `zkr check --job PATH` alerts if the job is overdue or failing.
 
+If background processes of COMMAND outlast it by one period, zkr terminates them, and the run fails.
+
 SCHEDULE is one argument: the five time fields of a crontab line, a shorthand such as @daily, or
 "@every DURATION". COMMAND's environment contains the variables of zkr lock, ZKR_ATTEMPT, and the
 instant of the firing as ZKR_SCHEDULED (in UTC) and ZKR_SCHEDULED_MS (since 1970).
@@ -53,7 +55,7 @@ void add_cron_command(CLI::App& app, command_line& line) {
     if (settings.path == "/") return reject("PATH: the root cannot be a job; name a znode below it");
     if (settings.command.empty()) return reject("no COMMAND was given; use zkr cron PATH SCHEDULE -- COMMAND");
     set_default_id(settings.id);
-    settings.awaits_work = true;
+    settings.is_work = true;
     settings.not_acquired_status = exit_status::ok;
     if (const auto set = set_job(settings, given->job, recipes::job_wait::for_firing); !set) {
       return reject(set.error().detail());

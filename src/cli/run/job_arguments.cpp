@@ -13,24 +13,18 @@
 namespace zkr::cli {
 namespace {
 
-/// Debian's cron passes a crontab's `TZ` on to the job, but starts the job by the system's zone.
-void warn_of_crontab_zone(const job_arguments& given, const job_schedule& schedule, job_time started) {
-  const char* const variable = std::getenv("TZ");
-  if (variable == nullptr || given.once_per || !given.zone.empty()) return;
+/// Debian's cron passes a crontab's `TZ` on to the job, but starts the job by the system's zone. Other crons obey `TZ`.
+/// @return the schedule in the system's zone if only that one fires now, and otherwise `schedule`.
+job_schedule in_zone_of_cron(const job_arguments& given, const job_schedule& schedule, job_time started) {
   const auto fires_now = [&](const job_schedule& one) {
     const auto latest = one.latest_at(started);
     return latest && started - *latest <= std::chrono::minutes(1);
   };
-  if (fires_now(schedule)) return;
+  if (std::getenv("TZ") == nullptr || given.once_per || !given.zone.empty() || fires_now(schedule)) return schedule;
   const auto zone = recipes::system_time_zone();
-  if (!zone.has_value()) return;
+  if (!zone.has_value()) return schedule;
   const auto of_cron = job_schedule::parse(given.expression, *zone);
-  if (!of_cron || !fires_now(*of_cron)) return;
-  print_message(
-      "warning: the schedule fires now in the system's time zone {0}, but zkr reads it in that of TZ={1}. Debian's "
-      "cron "
-      "ignores TZ in a crontab; add --time-zone {0}, or use zkr cron",
-      printable(*zone), printable(variable));
+  return of_cron && fires_now(*of_cron) ? *of_cron : schedule;
 }
 
 }  // namespace
@@ -84,13 +78,18 @@ result<void> set_job(holder_settings& settings, const job_arguments& given, reci
   settings.has_period = options.schedule.approximate_period().has_value();
   if (!settings.repeats) {
     const job_time started{std::chrono::milliseconds(wall_clock_ms())};
-    warn_of_crontab_zone(given, options.schedule, started);
+    options.schedule = in_zone_of_cron(given, options.schedule, started);
     settings.is_behind = [firings = options.schedule, started](job_time done) {
       // Only a requested retry runs a firing that is so old.
       if (const auto period = firings.approximate_period()) return started - done >= *period / 2;
       return firings.next_after(done).value_or(job_time::max()) <= started;
     };
   }
+  settings.period_at = [firings = options.schedule](job_time firing) -> duration {
+    if (const auto period = firings.approximate_period()) return *period;
+    const auto next = firings.next_after(firing);
+    return next ? *next - firing : duration::max();
+  };
   settings.may_give_up =
       options.max_attempts > 0 || options.retry_delay > duration::zero() || options.missed == missed_firings::skip;
   settings.run_limit = options.run_limit;

@@ -29,8 +29,10 @@ constexpr const char* lock_footer =
     R"(zkr waits for the lock, runs COMMAND, and then releases the lock. If COMMAND succeeds, zkr also
 waits for its background processes, except for daemons. It terminates COMMAND and all remaining
 descendants before it releases the lock, and before its lease runs out. COMMAND's environment
-contains ZKR_FENCING_TOKEN, ZKR_PATH, ZKR_NODE and ZKR_ID. Pass the token to every resource that
-COMMAND writes to, and have the resource reject tokens smaller than the largest one it has seen.
+contains ZKR_FENCING_TOKEN, ZKR_STEP, ZKR_PATH, ZKR_NODE and ZKR_ID. Pass the token to every
+resource that COMMAND writes to, and have the resource reject tokens smaller than the largest one it
+has seen. The steps of a reservation share a token, so for equal tokens compare ZKR_STEP, which
+increases with each step, and is 0 without --reserved.
 
 COMMAND can use the terminal. The options -n, -w, -s, -x and -E work as in flock(1). So does -c,
 but with /bin/sh instead of $SHELL. You can omit the `--`, unless COMMAND has one of its own.
@@ -40,12 +42,14 @@ The exit status is that of COMMAND (128+N if signal N killed it, 126 or 127 if i
 started), or one of these:
   0    With --schedule or --once-per: the job is already done, or is paused.
   1    The job is not done, but --attempts, --retry-delay or --missed skip allows no run now.
+       Also: zkr runs under the same lock, and would wait for itself without a limit.
   110  The lock was not acquired, because --timeout passed, a signal arrived, or --try found the
        lock taken. -E selects another status. After Ctrl-C, zkr ends by SIGINT instead.
        If zkr could not connect to a server in time, the status is 1.
   111  The lock was lost or was about to be lost, so COMMAND was terminated. With --reserved, also:
        the lock is not reserved for ID, so COMMAND did not run.
   124  The run exceeded --time-limit.
+  143  Background processes of a job have outlasted COMMAND by one period, and were terminated.
 
 Examples:
   zkr lock /jobs/convert -- convert --all
@@ -96,6 +100,17 @@ result<void> set_acquisition(lock_arguments& given, wait_mode mode) {
   settings.acquisition =
       given.permits > 0 ? permit_acquisition(given.permits, settings, mode) : lock_acquisition(kind, settings, mode);
   return {};
+}
+
+result<void> set_limited_acquisition(lock_arguments& given, command_line& line) {
+  auto& settings = given.settings;
+  const bool tries_first = apply_wait_options(settings, line);
+  auto set = set_acquisition(given, tries_first ? wait_mode::try_once : wait_mode::wait);
+  if (!set || !tries_first || settings.lock_wait == duration::zero()) return set;
+  const auto trying = settings.acquisition;
+  set = set_acquisition(given, wait_mode::wait);
+  settings.acquisition = try_then_wait(trying, settings.acquisition, *settings.lock_wait);
+  return set;
 }
 
 }  // namespace
@@ -151,13 +166,12 @@ void add_lock_command(CLI::App& app, command_line& line) {
                        "lock: --exclusive allows one holder, but --permits allows {}; give only one", given->permits);
     }
     if (given->permits > 0) line.warn_of_no_effect({"--exclusive"}, "with --permits");
-    const auto set = apply_wait_options(settings, line, [&](wait_mode mode) { return set_acquisition(*given, mode); });
-    if (!set) {
+    if (const auto set = set_limited_acquisition(*given, line); !set) {
       return exit_with(exit_status::usage, "lock: {}: {}", given->job.once_per ? "--once-per" : "--schedule",
                        printable(set.error().detail()));
     }
     if (!given->restart) settings.when_lost = after_loss_action::exit;
-    settings.awaits_work = true;
+    settings.is_work = true;
     settings.lends_terminal = !given->is_job();
     return run_holder(line.with, settings, line.signals);
   });

@@ -19,7 +19,7 @@ std::optional<duration> span_or_seconds(const std::string& text) {
 }
 
 /// --try, --wait and --timeout all limit the wait. A typed option beats a default, and otherwise the first of them wins.
-void resolve_wait_limit(holder_settings& settings, const command_line& line) {
+void resolve_wait_limit(wait_options& settings, const command_line& line) {
   auto& wait = settings.lock_wait;
   if (settings.only_try && (line.is_typed("--try") || !line.is_typed("--wait"))) {
     if (wait > duration::zero()) line.warn_of_no_effect({"--wait"}, "with --try");
@@ -32,7 +32,7 @@ void resolve_wait_limit(holder_settings& settings, const command_line& line) {
 
 }  // namespace
 
-void add_wait_options(CLI::App& command, holder_settings& settings) {
+void add_wait_options(CLI::App& command, wait_options& settings) {
   command.add_flag("--try,-n,--nonblock,--nb", settings.only_try,
                    "Do not wait; exit with status 110 if the lock is taken");
   add_parsed(command, "-w,--wait", settings.lock_wait, span_or_seconds, "a duration, such as 10s",
@@ -44,21 +44,13 @@ void add_wait_options(CLI::App& command, holder_settings& settings) {
 }
 
 // --try and --wait limit the wait for other holders, which is not the same as the wait for the server.
-result<void> apply_wait_options(holder_settings& settings, command_line& line,
-                                const std::function<result<void>(wait_mode)>& set_acquisition) {
+bool apply_wait_options(wait_options& settings, command_line& line) {
   resolve_wait_limit(settings, line);
-  auto& connection = line.with;
-  if (settings.lock_wait == duration::zero()) {
-    if (!connection.timeout) connection.timeout = default_timeout;
-    return set_acquisition(wait_mode::try_once);
-  }
-  if (settings.lock_wait) connection.timeout = std::max(*settings.lock_wait, least_server_timeout);
-  auto set = set_acquisition(wait_mode::wait);
-  if (!set || !settings.lock_wait || *settings.lock_wait >= least_server_timeout) return set;
-  const auto waiting = settings.acquisition;
-  set = set_acquisition(wait_mode::try_once);
-  settings.acquisition = try_then_wait(settings.acquisition, waiting, *settings.lock_wait);
-  return set;
+  if (!settings.lock_wait) return false;
+  auto& timeout = line.with.timeout;
+  timeout = settings.lock_wait == duration::zero() ? timeout.value_or(default_timeout)
+                                                   : std::max(*settings.lock_wait, least_server_timeout);
+  return *settings.lock_wait < least_server_timeout;
 }
 
 }  // namespace zkr::cli

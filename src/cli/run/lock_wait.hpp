@@ -1,7 +1,5 @@
 #pragma once
 
-#include <functional>
-
 #include "cli/common/command_line.hpp"
 #include "cli/run/holder.hpp"
 
@@ -9,11 +7,11 @@
 namespace zkr::cli {
 
 /// Adds --try, --wait and -E.
-void add_wait_options(CLI::App& command, holder_settings& settings);
+void add_wait_options(CLI::App& command, wait_options& settings);
 
 /// Applies those options and --timeout to `settings` and to `line.with`.
-/// @param set_acquisition  Sets `settings.acquisition` for one mode. Its error is returned.
-[[nodiscard]] result<void> apply_wait_options(holder_settings& settings, command_line& line,
-                                              const std::function<result<void>(wait_mode)>& set_acquisition);
+/// @return true if the call has to try first, and then waits only for what is left of `settings.lock_wait`. As in
+///   flock(1), a short limit does not fail on a free lock.
+[[nodiscard]] bool apply_wait_options(wait_options& settings, command_line& line);
 
 }  // namespace zkr::cli

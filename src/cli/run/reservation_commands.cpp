@@ -1,13 +1,13 @@
-#include <algorithm>
 #include <memory>
+#include <thread>
 
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
+#include "cli/common/library_variables.hpp"
+#include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
+#include "cli/run/command_loop.hpp"
 #include "cli/run/lock_wait.hpp"
-#include "cli/status/recognition.hpp"
-#include "recipes/common/queue/reservation_name.hpp"
-#include "zkrecipes/path.hpp"
 
 // `zkr reserve` and `zkr release`. The steps between them are calls of `zkr lock --reserved`.
 namespace zkr::cli {
@@ -16,8 +16,9 @@ namespace {
 constexpr const char* reserve_footer =
     R"(zkr waits for the lock, prints its fencing token and exits. The lock stays reserved for ID until
 `zkr release`. Run each step with `zkr lock --reserved`. Work outside a step is protected only until
-the idle limit has passed. If the lock is already reserved for ID, zkr prints the same token,
-restarts the idle time and keeps the first limit. --timeout limits the wait (default: no limit).
+the idle limit has passed. If the lock is already reserved for ID, zkr prints the same token and
+restarts the idle time. The stored limit stays, so zkr fails if that is shorter than the given one.
+--timeout limits the wait (default: no limit).
 
 The exit status is 0 if the lock is reserved, and 110 if it was not acquired. After status 1, the
 lock may be reserved, so run `zkr release` in any case.
@@ -28,23 +29,94 @@ Examples:
   zkr release /deploy "$RUN_ID")";
 
 constexpr const char* release_footer =
-    R"(zkr first waits until the reservation has no steps. --timeout limits that wait (default: no limit).
+    R"(zkr waits for a server, and until the reservation has no steps. --timeout limits that wait
+(default: no limit).
 
 The exit status is 0 if zkr has ended the reservation, 111 if the lock is not reserved for ID, and 1
-after any other failure.
+after any other failure, such as a `zkr reserve` for ID that is still waiting.
 
 Example:
   zkr release /deploy "$RUN_ID")";
 
-struct reserve_arguments {
-  holder_settings settings;
+struct reservation_arguments : contender_options, wait_options {
   duration idle_limit{};
+  bool tries_first = false;  ///< The result of apply_wait_options().
+
+  [[nodiscard]] std::string resource() const { return "the lock on " + printable(path); }
 };
 
-struct release_arguments {
-  std::string path;
-  std::string id;
+/// Makes one blocking call on a thread, while the loop handles signals, and says what the tool is waiting for.
+class reservation_call final : public command_loop {
+ public:
+  /// Returns the tool's exit status.
+  using function = int (*)(const client&, const connection_settings&, reservation_arguments&, const call_options&);
+
+  reservation_call(const command_line& line, reservation_arguments& given, function call, bool holds)
+      : command_loop(line.with, {.command = {{}, line.signals},
+                                 .holds = holds,
+                                 .is_script_step = true,
+                                 .cancelled_status = given.not_acquired_status,
+                                 .awaited = given.resource()}),
+        given_(given),
+        call_(call) {}
+
+ private:
+  int begin() override {
+    thread_ = std::jthread([this, post = poster(), wait = remaining_wait()] {
+      post([this, status = call_(client_, connection_, given_, wait)] { status_ = status; });
+    });
+    return exit_status::ok;
+  }
+  bool release() override { return false; }
+  void on_background_error(const error& problem) override {
+    if (!concerns_other_child(problem, given_.path) || connection_.verbose) command_loop::on_background_error(problem);
+  }
+
+  reservation_arguments& given_;
+  const function call_;
+  std::jthread thread_;
 };
+
+result<std::int64_t> await_reservation(mutex lock, const reservation_arguments& given, call_options wait) {
+  if (given.tries_first) {
+    const auto until = boot_clock::now() + *given.lock_wait;
+    const auto tried = lock.try_reserve(given.id, given.idle_limit, wait);
+    if (!tried.has_value()) return tried.error();
+    if (tried->has_value()) return **tried;
+    if (given.lock_wait == duration::zero()) return error(errc::cancelled, "try");
+    wait.timeout = until - boot_clock::now();
+  }
+  return lock.reserve(given.id, given.idle_limit, std::move(wait));
+}
+
+int make_reservation(const client& with, const connection_settings& connection, reservation_arguments& given,
+                     const call_options& wait) {
+  const blockers others{given.path, [&given](auto znode) { return !is_step_of(znode, given.id); }};
+  const call_options briefly{.timeout = std::min(connection.timeout.value_or(default_timeout), default_timeout)};
+  int status = choose_acl(with, given.acl, {.directory = given.path, .relied_on = {given.path}}, briefly);
+  if (status == exit_status::ok) status = check_nesting(with, others, given.resource(), given, connection);
+  if (status != exit_status::ok) return status;
+  // A check after the reservation would leave it behind if it failed.
+  const auto alone = check_for_rivals(with, given, holder_place::queue, wait);
+  const auto token = alone ? await_reservation(mutex(with, exclusive_lock(given)), given, wait) : alone.error();
+  if (token) return print_after_change(fmt::format("{}\n", *token), "the lock is reserved");
+  if (token.error().outcome() == outcome::unknown)
+    return complain(token.error(), "the lock may be reserved; run zkr release, or repeat this command");
+  return report_not_acquired(token.error(), given.resource(), given, connection);
+}
+
+int end_reservation(const client& with, const connection_settings& connection, reservation_arguments& given,
+                    const call_options& wait) {
+  const blockers steps{given.path, [&given](auto znode) { return is_step_of(znode, given.id); }};
+  const int nested = check_nesting(with, steps, given.resource(), given, connection);
+  if (nested != exit_status::ok) return nested;
+  const auto released = mutex(with, {.path = given.path}).release_reserved(given.id, wait);
+  if (released) return exit_status::ok;
+  const auto& why = released.error();
+  if (why.code() == errc::timed_out || why.code() == errc::cancelled)
+    return complain(why, "a step may still be running; see zkr who");
+  return report_not_acquired(why, given.resource(), given, connection);
+}
 
 std::optional<duration> parse_idle_limit(const std::string& text) {
   if (text == "never") return duration::max();
@@ -54,63 +126,39 @@ std::optional<duration> parse_idle_limit(const std::string& text) {
 
 void add_reserve_command(CLI::App& app, command_line& line) {
   auto* command = app.add_subcommand("reserve", "Take a lock, and keep it after zkr has exited");
-  const auto given = std::make_shared<reserve_arguments>();
-  add_path(*command, given->settings.path)->description("Path of the lock");
-  command->add_option("ID", given->settings.id, "Name of the owner, such as a pipeline's run or a host")
+  const auto given = std::make_shared<reservation_arguments>();
+  add_path(*command, given->path)->description("Path of the lock");
+  command->add_option("ID", given->id, "Name of the owner, such as a pipeline's run or a host")
       ->type_name("")
       ->required();
   add_parsed(*command, "--idle-limit", given->idle_limit, parse_idle_limit, "a duration above 0, such as 30m, or never",
              "Let a waiter take the lock after this long without a step; `never` sets no limit")
       ->type_name("DURATION")
       ->required();
-  add_wait_options(*command, given->settings);
-  add_acl(*command, given->settings.acl);
-  add_sharing_options(*command, given->settings);
+  add_wait_options(*command, *given);
+  add_acl(*command, given->acl);
+  add_sharing_options(*command, *given);
   command->footer(reserve_footer);
   line.on(command, [&line, given] {
-    auto& settings = given->settings;
-    if (settings.path == "/")
+    if (given->path == "/")
       return exit_with(exit_status::usage, "reserve: PATH: the root cannot be a lock; name a znode below it");
-    settings.reserved_token = std::make_shared<std::int64_t>();
-    const auto set = apply_wait_options(settings, line, [&](wait_mode mode) {
-      settings.acquisition = reservation_acquisition(settings, given->idle_limit, mode, settings.reserved_token);
-      return result<void>();
-    });
-    return set ? run_holder(line.with, settings, line.signals) : complain(set.error());
+    given->tries_first = apply_wait_options(*given, line);
+    const int status = check_patterns(*given);
+    return status != exit_status::ok ? status : reservation_call(line, *given, make_reservation, true).run();
   });
-}
-
-bool runs_in_step_of(const release_arguments& given) {
-  return std::ranges::any_of(enclosing_holders(), [&given](const std::string& holder) {
-    const auto parent = parent_path(holder);
-    const auto reserved = recipes::reservation_name::parse(node_name(parent));
-    return reserved && parent_path(parent) == given.path && reserved->key == recipes::reservation_key(given.id);
-  });
-}
-
-int release_reservation(const connection_settings& connection, const release_arguments& given) {
-  if (runs_in_step_of(given)) {
-    return exit_with(exit_status::failure,
-                     "release: this command runs in a step of the reservation, and would wait for itself; run it after "
-                     "the step has ended");
-  }
-  const auto with = connect_or_complain(connection);
-  if (!with) return exit_status::failure;
-  const auto released = mutex(*with, {.path = given.path}).release_reserved(given.id, {.timeout = connection.timeout});
-  if (released) return exit_status::ok;
-  const auto& why = released.error();
-  if (why.code() == errc::ownership_lost)
-    return exit_with(exit_status::leadership_lost, "{}: {}", printable(given.path), printable(why.detail()));
-  return complain(why, why.code() == errc::timed_out ? "a step may still be running; see zkr who" : "");
 }
 
 void add_release_command(CLI::App& app, command_line& line) {
   auto* command = app.add_subcommand("release", "Release a lock that zkr reserve has taken");
-  const auto given = std::make_shared<release_arguments>();
+  const auto given = std::make_shared<reservation_arguments>();
   add_path(*command, given->path)->description("Path of the lock");
   command->add_option("ID", given->id, "ID that was given to zkr reserve")->type_name("")->required();
   command->footer(release_footer);
-  line.on(command, [&line, given] { return release_reservation(line.with, *given); });
+  line.on(command, [&line, given] {
+    given->not_acquired_status = exit_status::failure;
+    const int status = require_named_servers(line.with);
+    return status != exit_status::ok ? status : reservation_call(line, *given, end_reservation, false).run();
+  });
 }
 
 }  // namespace

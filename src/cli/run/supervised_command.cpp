@@ -27,7 +27,7 @@ kill_policy::settings supervised_command::kill_settings() const {
   const auto warn = terms_.lease != nullptr ? terms_.warn_before : 0s;
   return {.reserve = std::min(std::clamp<duration>(warn / 4, 50ms, 1s), warn / 2),
           .leftover_wait = 3s,
-          .awaits_work = terms_.awaits_work};
+          .work_wait = terms_.work_wait};
 }
 
 void supervised_command::start(run_terms terms) {

@@ -50,7 +50,7 @@ struct run_terms {
   std::function<bool()> is_handed_over = {};
   time_limit handover_grace = std::nullopt;
   time_point kill_at = no_deadline;  ///< When the command gets SIGKILL without a warning.
-  bool awaits_work = false;          ///< See kill_policy::settings.
+  duration work_wait{};              ///< See kill_policy::settings.
   std::function<void(const command_end&)> on_end = {};
 };
 

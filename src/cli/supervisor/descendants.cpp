@@ -116,6 +116,19 @@ std::vector<process_info> list_descendants(child_lookup lookup) {
   return walk_descendants(index);
 }
 
+// The mode of a link is that of the open file. A daemon opens /dev/null for reading too, and a shell's `2>` does not.
+bool may_share_standard_error(pid_t process) {
+  std::error_code failed;
+  const auto describe = [&failed](pid_t one) {
+    const auto link = fmt::format("/proc/{}/fd/2", one);
+    const auto mode = std::filesystem::symlink_status(link, failed).permissions();
+    return std::pair(mode, std::filesystem::read_symlink(link, failed));
+  };
+  const auto own = describe(getpid());
+  const auto other = describe(process);
+  return failed ? failed == std::errc::permission_denied : own == other;
+}
+
 void signal_process(const process_info& process, int signal) {
   if (signal_child(process.pid, signal)) return;
   // An open /proc/PID directory is a pidfd: it refers to one process, even after the PID was reused. If the kernel lacks

@@ -29,6 +29,9 @@ enum class child_lookup {
 /// the call, but it never contains a process that is not a descendant.
 [[nodiscard]] std::vector<process_info> list_descendants(child_lookup lookup);
 
+/// Whether a process has the same standard error as this one. It is also true if we may not inspect that process.
+[[nodiscard]] bool may_share_standard_error(pid_t process);
+
 /// Signals a listed process. Does nothing if the process has exited, even if another process has its PID by now.
 void signal_process(const process_info& process, int signal);
 

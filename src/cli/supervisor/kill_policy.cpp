@@ -91,6 +91,10 @@ void kill_policy::while_waiting(const event& what, time_point now, actions& out)
     phase_ = phase::sweeping;
     sweep_on(now, out);
   } else if (const auto* const work = std::get_if<work_seen>(&what); work != nullptr && follows_work()) {
+    if (work->remains && now >= work_until_) {
+      work_ended_by_ = SIGTERM;
+      return terminate_leftovers(now, out);
+    }
     // A list of processes can miss some, so work can appear again.
     wait_until_ = work->remains ? no_deadline : std::min(wait_until_, now + settings_.leftover_wait);
     out.emplace_back(set_timer{std::min(kill_at_, wait_until_)});
@@ -168,6 +172,7 @@ void kill_policy::sweep(const command_ended& end, time_point now, actions& out) 
     sweep_on(now, out);
   } else if (WIFEXITED(end.wait_status) && !asked_to_exit() && settings_.leftover_wait > duration::zero()) {
     phase_ = phase::waiting;
+    work_until_ = deadline_after(now, std::max(settings_.work_wait, settings_.leftover_wait));
     wait_until_ = follows_work() ? no_deadline : now + settings_.leftover_wait;
     out.emplace_back(set_timer{std::min(kill_at_, wait_until_)});
   } else {

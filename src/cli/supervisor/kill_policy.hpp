@@ -17,8 +17,8 @@ namespace zkr::cli {
 /// command has exited by itself, they first get some time to finish. If it was asked to exit, they get the rest of its
 /// time, because a shell script dies at once while the program that it has started is still cleaning up.
 ///
-/// With `awaits_work`, a command that has succeeded still counts as running while its *work* remains: the leftovers
-/// that are not daemons.
+/// With `work_wait`, a command that has succeeded still counts as running while its *work* remains: the leftovers
+/// that are not daemons. If the policy has to terminate that work, the command has failed.
 class kill_policy {
  public:
   struct settings {
@@ -32,8 +32,9 @@ class kill_policy {
     duration leftover_wait = duration::zero();
     /// Replaces `leftover_grace` if the command was asked to exit, but was given no deadline.
     duration shutdown_grace = std::chrono::seconds(10);
-    /// After status 0, `leftover_wait` begins only when no work remains.
-    bool awaits_work = false;
+    /// How long work may last after status 0, or zero if it counts as any other leftover. It is never less than
+    /// `leftover_wait`, which begins when no work remains.
+    duration work_wait = duration::zero();
   };
 
   // ---- events ----
@@ -94,7 +95,7 @@ class kill_policy {
   [[nodiscard]] bool sweeping() const noexcept { return phase_ == phase::sweeping; }
   /// True while the policy needs `work_seen`.
   [[nodiscard]] bool follows_work() const noexcept {
-    return phase_ == phase::waiting && settings_.awaits_work && wait_status_ == 0;
+    return phase_ == phase::waiting && settings_.work_wait > duration::zero() && wait_status_ == 0;
   }
 
  private:
@@ -123,6 +124,7 @@ class kill_policy {
   phase phase_ = phase::idle;
   time_point kill_at_{};
   time_point wait_until_{};
+  time_point work_until_{};
   time_point survives_at_{};   ///< A command that runs until then was not ended by the forwarded signals.
   bool signalled_ = false;     ///< A termination request was forwarded.
   bool has_deadline_ = false;  ///< That request was `terminate`.

@@ -155,11 +155,15 @@ class supervisor_loop {
   }
 
   /// A daemon starts a session of its own. The process group says less, because timeout(1) and `set -m` leave it.
+  /// su(1) starts a session too, but its leader has exited, and the work has kept the standard error that a daemon closes.
   void follow_work() {
     const auto all = list_descendants(lookup_);
-    const auto work = std::ranges::find_if(all, [this](const process_info& one) {
+    const auto work = std::ranges::find_if(all, [&](const process_info& one) {
       const pid_t session = getsid(one.pid);
-      return !one.zombie && (session == getsid(0) || session == job_->pid);  // the latter after forked_by_setsid()
+      if (one.zombie || session < 0) return false;
+      if (session == getsid(0) || session == job_->pid) return true;  // the latter after forked_by_setsid()
+      const auto leads = [session](const process_info& other) { return other.pid == session && !other.zombie; };
+      return std::ranges::none_of(all, leads) && may_share_standard_error(one.pid);
     });
     const bool remains = work != all.end() || has_child_in_group(job_->pid);  // which needs no /proc
     feed(kill_policy::work_seen{remains});

@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <set>
 
 #include "cli/inspect/gauge_list.hpp"
@@ -16,8 +17,13 @@ struct recipe_sample {
   std::int64_t value = 0;
 };
 
-/// Collects the series of one recipe. Locks, semaphores and barriers have none of their own, because applications create
-/// them by the thousand and for a moment.
+bool is_plain_lock(const recipe_status& recipe) { return recipe.kind() == "lock" || recipe.kind() == "semaphore"; }
+
+/// Applications create locks by the thousand. A healthy one gets only the room that the other recipes leave, and does not
+/// count as omitted, because that would turn off the alerts for missing recipes.
+bool needs_room(const recipe_status& recipe) { return !is_plain_lock(recipe) || !recipe.findings.empty(); }
+
+/// Collects the series of one recipe.
 struct recipe_samples {
   const recipe_status& recipe;
   std::int64_t now_ms;
@@ -37,6 +43,10 @@ struct recipe_samples {
   void operator()(const lock_status& lock) const {
     if (recipe.kind() == "service" || recipe.kind() == "registry")
       add("zkr_registry_members", "Members of a registry, or instances of a service", lock.holders());
+    if (is_plain_lock(recipe) && lock.holders() != 0 && lock.contenders.front().node.stat.czxid != 0) {
+      add("zkr_lock_age_seconds", "Age of a lock's reservation, or of the znode of its oldest holder",
+          seconds_since(lock.contenders.front().node.stat.ctime));
+    }
     if (!lock.is_election()) return;
     add("zkr_election_leaders", "1 if an election has a leader, otherwise 0", lock.holders());
     add("zkr_election_waiters", "Candidates that are waiting", lock.contenders.size() - lock.holders());
@@ -113,11 +123,13 @@ overview_exposition overview_metrics(const recipe_survey& survey, std::int64_t n
   const auto add = [&gauges](const recipe_sample& one) { gauges.add(one.name, one.help, one.labels, one.value); };
   std::size_t room = most_recipe_series;
   std::size_t omitted = 0;
-  for (const auto& recipe : survey.recipes) {
+  std::vector<std::reference_wrapper<const recipe_status>> in_order(survey.recipes.begin(), survey.recipes.end());
+  std::stable_partition(in_order.begin(), in_order.end(), needs_room);
+  for (const recipe_status& recipe : in_order) {
     auto samples = finding_samples(recipe);
     std::visit(recipe_samples{recipe, now_ms, samples}, recipe.state);
     if (samples.size() > room) {
-      ++omitted;
+      if (needs_room(recipe)) ++omitted;
       continue;
     }
     room -= samples.size();

@@ -104,6 +104,49 @@ TEST_F(reservation, outlasts_its_process_and_gives_all_steps_its_token) {
   EXPECT_GT(other.held.fencing_token(), token);
 }
 
+TEST_F(reservation, numbers_its_steps_in_the_order_of_their_grants) {
+  owner.queue_up();
+  EXPECT_EQ(owner.held.step(), 0);
+  owner.held = {};
+  EXPECT_EQ(owner.held.step(), 0);
+  (void)user(world, {.path = "/l", .own_lock_pattern = "__lock__"}).reserve("run", never).value();
+  const auto killed = owner.step("run").value();
+  owner.process.crash();
+  const auto retry = user(world, {.path = "/l", .own_lock_pattern = "__lock__"}).step("run").value().step();
+  EXPECT_EQ(killed.step(), 1);
+  EXPECT_GT(retry, killed.step());
+  EXPECT_GT(other.step("run").value().step(), retry);
+}
+
+TEST_F(reservation, is_not_repeated_with_a_longer_limit) {
+  const auto token = owner.reserve("run", 9500ms).value();
+  for (const duration limit : {duration(11s), never}) {
+    const auto refused = other.reserve("run", limit);
+    ASSERT_EQ(code_of(refused), errc::invalid_state);
+    EXPECT_THAT(refused.error().detail(), HasSubstr("10s"));
+  }
+  for (const duration limit : {9500ms, 10000ms, 1000ms}) EXPECT_EQ(other.reserve("run", limit).value(), token);
+  world.run_for(50ms);
+  EXPECT_THAT(znodes(), SizeIs(1));
+}
+
+TEST_F(reservation, is_not_reported_as_absent_while_its_call_waits) {
+  other.queue_up();
+  user orphan(world);
+  orphan.start_reserving("run", never);
+  user later(world);
+  later.start_reserving("later", never);
+  user plain(world, {.path = "/l", .id = "plain"});
+  plain.queue_up();
+  const auto refused = owner.release("run");
+  ASSERT_EQ(code_of(refused), errc::invalid_state);
+  EXPECT_THAT(refused.error().detail(), HasSubstr("\"run\" is still waiting"));
+  EXPECT_EQ(code_of(owner.release("plain")), errc::ownership_lost);
+  other.held = {};
+  world.run_for(1s);
+  EXPECT_EQ(code_of(owner.release("run")), errc::ok);
+}
+
 TEST_F(reservation, is_needed_for_a_step_and_for_a_release) {
   EXPECT_EQ(code_of(owner.step("run")), errc::ownership_lost);
   EXPECT_THAT(world.nodes("/l"), IsEmpty());
@@ -244,6 +287,8 @@ TEST_F(reservation, expires_one_limit_after_its_last_step) {
   const auto waited = other.wait_until_held();
   EXPECT_TRUE(waited >= 100s && waited < 111s);
   EXPECT_EQ(code_of(owner.step("run")), errc::ownership_lost);
+  ASSERT_THAT(other.seen->reports, SizeIs(1));
+  EXPECT_THAT(other.seen->reports.front().detail(), HasSubstr("ended the reservation of \"run\""));
 }
 
 TEST_F(reservation, counts_the_idle_time_before_a_waiter_has_joined) {
@@ -254,7 +299,12 @@ TEST_F(reservation, counts_the_idle_time_before_a_waiter_has_joined) {
   EXPECT_TRUE(waited > 29s && waited < 31s);
 }
 
-TEST_F(reservation, is_expired_by_one_try_lock_and_works_until_then) {
+struct reservation_on_profile : reservation, ::testing::WithParamInterface<server_compatibility> {
+  reservation_on_profile() : reservation({.compatibility = GetParam()}) {}
+};
+INSTANTIATE_TEST_SUITE_P(all, reservation_on_profile, ::testing::ValuesIn(server_compatibilities));
+
+TEST_P(reservation_on_profile, is_expired_by_one_try_lock_and_works_until_then) {
   (void)owner.reserve("run", 100s).value();
   world.run_for(1000s);
   EXPECT_EQ(code_of(owner.step("run")), errc::ok);
@@ -264,7 +314,19 @@ TEST_F(reservation, is_expired_by_one_try_lock_and_works_until_then) {
   EXPECT_TRUE(other.finds_it_free());
 }
 
-TEST_F(reservation, gets_its_whole_limit_after_a_killed_step) {
+TEST_P(reservation_on_profile, keeps_a_waiter_out_after_a_killed_step_that_has_seen_a_repeated_reserve) {
+  (void)owner.reserve("run", 100s).value();
+  const auto step = owner.step("run").value();
+  other.queue_up();
+  (void)user(world).reserve("run", 100s).value();
+  world.run_for(205s);
+  owner.process.crash();
+  ASSERT_TRUE(world.run_until([&] { return znodes().size() == 2; }));
+  const auto waited = other.wait_until_held();
+  EXPECT_TRUE(waited >= 100s && waited < 121s);
+}
+
+TEST_P(reservation_on_profile, gets_its_whole_limit_after_a_killed_step) {
   (void)owner.reserve("run", 100s).value();
   const auto step = owner.step("run").value();
   world.run_for(200s);

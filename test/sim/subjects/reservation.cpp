@@ -71,7 +71,9 @@ class reservation_work final : public exploration_work {
       if (!excludes_others(one->held)) continue;
       const auto token = one->held.fencing_token();
       if (++holders > 1) broken_in_any_case("one holder", "two steps or holders at the same time");
-      if (std::exchange(last_token_, token) > token) broken("one holder", "a holder's fencing token has gone back");
+      const std::pair fence(token, one->held.step());
+      if (std::exchange(last_fence_, fence) > fence)
+        broken("one holder", "a holder's fencing token or step has gone back");
       if (std::ranges::any_of(reservations_, [token](const auto& name) { return name.token != token; }))
         broken("one holder", "the lock is held although it is reserved for another owner");
     }
@@ -186,7 +188,7 @@ class reservation_work final : public exploration_work {
     one.of.relied_on = 0;
     const auto then = [this, &one](const result<void>& ended) {
       one.releases = false;
-      if (!ended) failed(ended.error(), {errc::ownership_lost});
+      if (!ended) failed(ended.error(), {errc::ownership_lost, errc::invalid_state});
     };
     one.lock.async_release_reserved(one.of.id, one.at.call<void>("release", then), wait);
   }
@@ -200,7 +202,7 @@ class reservation_work final : public exploration_work {
   crew<runner> all_;
   std::vector<recipes::reservation_name> reservations_;
   std::int64_t zxid_ = 0;  ///< At which `reservations_` was read.
-  std::int64_t last_token_ = 0;
+  std::pair<std::int64_t, std::int64_t> last_fence_;
 };
 
 }  // namespace

@@ -86,7 +86,7 @@ operation releases() {
           .prepare = prepare_pipeline,
           .start = [](party& p) { lock_of(p).async_release_reserved(pipeline, p.done(), p.wait); },
           .achieved = [](party& p) { return !p.world.exists(p.target); },
-          .errors = {errc::ownership_lost},
+          .errors = {errc::ownership_lost, errc::invalid_state},
           .waits = true};
 }
 

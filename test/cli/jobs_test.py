@@ -113,8 +113,8 @@ class jobs(tool_test):
     def test_commands_that_hold_something_have_no_default_servers(self):
         """Without that check, the missing files would still keep the tool from connecting."""
         for words in ("lock /l -- /missing", "elect /l -- /missing", "cron /l @daily -- /missing", "register /l -- /missing",
-                      "queue work /q -- /missing", "shard /g --count 1 -- /missing", "reserve /l a --idle-limit 1h --session-file /missing/file"):
-            self.fails(2, "no servers are named", *words.split(), env={"ZKR_SERVERS": ""})
+                      "queue work /q -- /missing", "shard /g --count 1 -- /missing", "reserve /l a --idle-limit 1h"):
+            self.fails(2, "no servers are named", *words.split(), env={"ZKR_SERVERS": "", "ZKR_SESSION_FILE": "/missing/file"})
 
     def test_command_inherits_the_servers_without_secrets(self):
         self.succeeds("create", "/app")

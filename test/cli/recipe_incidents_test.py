@@ -39,6 +39,26 @@ INCIDENTS = {
 }
 
 
+def clocks(folder, *days_ahead):
+    library = folder / "clock.so"
+    subprocess.run(["c++", "-shared", "-fPIC", "-x", "c++", "-", "-o", library], input=CLOCK.encode(), check=True)
+    return [{"LD_PRELOAD": str(library), "CLOCK_IS_AHEAD_MS": str(days * DAY_MS)} for days in days_ahead]
+
+
+class old_locks(fleet_test):
+    def test_an_old_reservation_is_a_warning_and_each_lock_has_an_age(self):
+        for path, limit in (("/hung", "30m"), ("/long", "7d")):
+            self.succeeds("reserve", path, "run", "--idle-limit", limit)
+        for words in (["/hung", "--reserved", "run"], ["/plain"]):
+            wait_until(self.elect(*words, "-c", "echo in; exec sleep 600", verb="lock").out, "the holder")
+        self.assertNotIn("zkr_recipe_finding", self.succeeds("overview", "--prometheus"))
+        found = samples(self.succeeds("overview", "--prometheus", env=clocks(self.folder, 3)[0]))
+        self.assertEqual([name for name in found if name.startswith("zkr_recipe_finding")],
+                         ['zkr_recipe_finding{path="/hung",finding="old_reservation",level="warning"}'])
+        for path in ("/hung", "/long", "/plain"):
+            self.assertEqual(found[f'zkr_lock_age_seconds{{path="{path}"}}'] // 86_400, 3)
+
+
 @unittest.skipUnless(program("prometheus"), "needs Prometheus; see scripts/setup --foreign")
 class incidents(fleet_test):
     maxDiff = None
@@ -89,26 +109,9 @@ class incidents(fleet_test):
         for name in "ab":  # each leader's command crashes, and its service manager starts it again
             self.repeat(lambda name=name: self.zkr("elect", "/elections/flapping", "--id", name, "--", "sh", "-c", crashes), pause_ms=0)
 
-    def clocks(self, *days_ahead):
-        library = self.folder / "clock.so"
-        subprocess.run(["c++", "-shared", "-fPIC", "-x", "c++", "-", "-o", library], input=CLOCK.encode(), check=True)
-        return [{"LD_PRELOAD": str(library), "CLOCK_IS_AHEAD_MS": str(days * DAY_MS)} for days in days_ahead]
-
-    def test_an_old_reservation_is_a_warning_and_each_lock_has_an_age(self):
-        for path, limit in (("/hung", "30m"), ("/long", "7d")):
-            self.succeeds("reserve", path, "run", "--idle-limit", limit)
-        for words in (["/hung", "--reserved", "run"], ["/plain"]):
-            wait_until(self.elect(*words, "-c", "echo in; exec sleep 600", verb="lock").out, "the holder")
-        self.assertNotIn("zkr_recipe_finding", self.succeeds("overview", "--prometheus"))
-        found = samples(self.succeeds("overview", "--prometheus", env=self.clocks(3)[0]))
-        self.assertEqual([name for name in found if name.startswith("zkr_recipe_finding")],
-                         ['zkr_recipe_finding{path="/hung",finding="old_reservation",level="warning"}'])
-        for path in ("/hung", "/long", "/plain"):
-            self.assertEqual(found[f'zkr_lock_age_seconds{{path="{path}"}}'] // 86_400, 3)
-
     def test_each_incident_fires_its_alert_and_a_healthy_fleet_fires_none(self):
         self.use_server_that_removes_containers()
-        later, earlier = self.clocks(2, -2)
+        later, earlier = clocks(self.folder, 2, -2)
         self.start_healthy_fleet("/healthy")
         leader, = self.start_election("/elections/abandoned", "a")
         self.play_incidents()

@@ -2,7 +2,7 @@
 """Follows the guides and the tutorials as a reader would. Usage: tutorials_test.py ZKR DIRECTORY_OF_THE_EXAMPLES
 
 Each `sh` block of a tutorial is typed into one shell, and must succeed. If a `text` block follows, the test waits until each of
-its lines has been printed. Fencing tokens, epochs and offsets may differ from the page, and `...` stands for any text. The programs
+its lines has been printed. Fencing tokens, epochs, offsets and times may differ from the page, and `...` stands for any text. The programs
 that a tutorial compiles with g++ are taken from the build instead.
 """
 
@@ -26,6 +26,7 @@ COMPILATION = re.compile(r"^g\+\+ -std=c\+\+20 examples/(\w+)\.cpp -o (\w+) .*$"
 
 
 def pattern_of(line):
+    line = re.sub(r"\d{4}-\d\d-\d\dT[\d:.]+Z( +[\d.]+s)?", "...", line)
     pattern = ".*".join(re.escape(part) for part in line.split("..."))
     return re.compile("^" + re.sub(r"(token|epoch|offset)\\ \d+", r"\1 [0-9]+", pattern) + "$", re.MULTILINE)
 
@@ -103,7 +104,8 @@ class tutorials(unittest.TestCase):
     def start_pipeline(self):
         """Each step logs its name and its fence. `load-orders` hangs while the file `hang` exists, and then names its zkr."""
         text = (DOCS / "job.md").read_text("utf-8").replace("21810", str(reserve_port()))
-        steps = STEP.findall(text)
+        # The session of a step stays if its companion is killed too.
+        steps = STEP.findall(text.replace("zkr server", f"zkr server --tick-time 500ms --max-session-timeout {4 * FACTOR}s"))
         self.start_shell()
         for step in steps[:2] + [one for one in steps if "pipeline.sh" in one[0]]:
             self.run_step(*step)

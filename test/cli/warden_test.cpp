@@ -62,7 +62,7 @@ TEST_F(warden_table, a_daemon_at_the_limit_for_work_does_not_fail_the_run) {
   EXPECT_EQ(at(0s, kill_policy::command_ended{0, true}), "timer@9750ms");
   EXPECT_EQ(at(2s, kill_policy::work_seen{true}), "timer@9750ms");
   EXPECT_EQ(at(2100ms, kill_policy::work_seen{false}), "timer@5100ms");
-  EXPECT_EQ(at(5100ms, kill_policy::work_seen{false}), "TERM CONT timer@5600ms");
+  EXPECT_EQ(at(5100ms, kill_policy::timer{}), "TERM CONT timer@5600ms");
   EXPECT_EQ(at(5200ms, kill_policy::all_exited{}), "no-timer report(0,by-itself)");
 }
 

@@ -11,6 +11,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "zkrecipes/move_assign.hpp"
 #include "zkrecipes/operations.hpp"
 #include "zkrecipes/process_local.hpp"
 #include "zkrecipes/recipes/machine.hpp"
@@ -145,12 +146,7 @@ class [[nodiscard]] watch_stream {
   watch_stream(watch_stream&&) noexcept = default;
   /// Cancels this stream, and takes over the other one.
   watch_stream& operator=(watch_stream&& other) noexcept {
-    if (this != &other) {
-      const watch_stream former(std::move(*this));
-      state_ = std::move(other.state_);
-      watching_ = std::move(other.watching_);
-    }
-    return *this;
+    return detail::move_assign(*this, other, &watch_stream::state_, &watch_stream::watching_);
   }
   /// Cancels the stream. A pending call fails with `closed`.
   ~watch_stream() { cancel(); }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "client/backoff.hpp"
 #include "recipes/common/campaign.hpp"
 
 namespace zkr::recipes {
@@ -27,7 +28,7 @@ duration contention::next_pause(const zkr::detail::deadline& call) {
   const double cubed = left * left * left;
   const auto longest =
       std::chrono::duration_cast<duration>(std::min(window_, patience / pauses_per_timeout) * cubed * cubed);
-  return duration(random_number(client_) % static_cast<std::uint64_t>(longest.count() + 1));
+  return zkr::detail::random_backoff(client_, longest + duration(1));
 }
 
 void contention::note_lost(time_point began) {

@@ -113,7 +113,7 @@ void config_follower::take_index(const node& index) {
   // The cache itself never goes back, but it can lag behind a publication from here.
   if (all && is_own_ && named.before(shown_.czxid, shown_.entry)) return confirm(named);
   take(named);
-  if (!all) refuse(named, error(errc::data_inconsistency, {}, {}, "the znode is not a configuration store"));
+  if (!all) refuse(named, error(errc::data_inconsistency, {}, {}, not_a_config_store));
 }
 
 void config_follower::take(const config_version& named) {
@@ -176,9 +176,9 @@ void config_follower::on_loaded(const config_version& which, result<config_conte
   missed_loads_ = content ? 0 : std::min(missed_loads_ + 1, most_missed_loads);
   if (missed_loads_ == most_missed_loads) caught_up_ = false;
   if (still_wanted && !content) {
-    if (content.error().code() == errc::no_node) return look_again(which);
+    if (content.error().code() == errc::no_node && !refused_) return look_again(which);
     if (!refused_) refuse(which, content.error());
-    if (content.error().code() == errc::no_auth) retry_later(which);
+    retry_later(which);
   } else if (content && (still_wanted || load_is_current_) &&
              !(from_servers_ && shown_.same_as(which.czxid, which.entry))) {
     if (still_wanted) refused_.reset();
@@ -197,7 +197,8 @@ void config_follower::on_loaded(const config_version& which, result<config_conte
   publish();
 }
 
-/// No event reports that an ACL has changed.
+/// No event reports that a piece was restored, or that its ACL has changed. The pause grows with the size of a large
+/// generation, because all readers of a damaged store repeat its load.
 void config_follower::retry_later(const config_version& which) {
   auto due = [self = shared_from_this(), which](const result<void>& waited) {
     if (!waited) return;
@@ -206,7 +207,10 @@ void config_follower::retry_later(const config_version& which) {
         self->start_load(which);
     });
   };
-  zkr::detail::start_wait(client_, std::chrono::seconds(10), std::move(due), {.stop = stop_.get_token()});
+  constexpr std::size_t bytes_per_second = std::size_t{256} << 10U;
+  const auto bytes = std::min(which.entry.bytes, config_limits::most_bytes);
+  const std::chrono::seconds pause(std::max<std::size_t>(10, bytes / bytes_per_second));
+  zkr::detail::start_wait(client_, pause, std::move(due), {.stop = stop_.get_token()});
 }
 
 /// Its parts are gone: either it is history by now, which the index's cache will report, or somebody has removed them.
@@ -218,6 +222,7 @@ void config_follower::look_again(const config_version& which) {
     if (!still_named || !still_wanted || self->refused_) return;
     self->refuse(which,
                  error(errc::data_inconsistency, {}, {}, "another client deleted the znodes that hold its content"));
+    self->retry_later(which);
     self->publish();
   };
   operations(client_).async_get(options_.path, std::move(looked), {}, {.stop = stop_.get_token()});

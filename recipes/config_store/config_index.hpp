@@ -56,6 +56,7 @@ struct config_index {
 [[nodiscard]] std::string hexadecimal(std::uint64_t number);
 [[nodiscard]] std::optional<std::uint64_t> parse_hexadecimal(std::string_view text);
 
+inline constexpr const char* not_a_config_store = "the znode is not a configuration store";
 inline constexpr const char* no_config_key =
     "invalid key: a key must not be empty, begin with '#', begin or end with a space, or contain a control character "
     "or '='";

@@ -6,6 +6,7 @@
 #include "recipes/common/moved_from.hpp"
 #include "recipes/config_store/config_publication.hpp"
 #include "recipes/config_store/index_recovery.hpp"
+#include "zkrecipes/move_assign.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
@@ -121,16 +122,11 @@ config_store::config_store(operations client, config_store_options options)
 config_store::config_store(config_store&&) noexcept = default;
 
 config_store& config_store::operator=(config_store&& other) noexcept {
-  if (this != &other) {
-    detail::mute(watching_);  // The validator may use this object.
-    if (follower_) follower_->mute();
-    const config_store former(std::move(*this));
-    client_ = std::move(other.client_);
-    watching_ = std::move(other.watching_);
-    cache_ = std::move(other.cache_);
-    follower_ = std::move(other.follower_);
-  }
-  return *this;
+  if (this == &other) return *this;
+  detail::mute(watching_);  // The validator may use this object.
+  if (follower_) follower_->mute();
+  return detail::move_assign(*this, other, &config_store::client_, &config_store::watching_, &config_store::cache_,
+                             &config_store::follower_);
 }
 
 config_store::~config_store() {

@@ -104,8 +104,7 @@ void recover_index(const operations& client, const std::string& path, const node
   const auto found = std::make_shared<found_generations>();
   auto rebuild = [found, path, version = index.stat.version,
                   is_empty = index.data.empty()](const verdict&) -> result<config_index> {
-    if (found->empty() && !is_empty)
-      return error(errc::data_inconsistency, "config_store", path, "the znode is not a configuration store");
+    if (found->empty() && !is_empty) return error(errc::data_inconsistency, "config_store", path, not_a_config_store);
     return index_of(*found, version);
   };
   run_machine(client, std::make_unique<recovery_machine>(path, index.data.empty() && index.stat.version == 0, found),

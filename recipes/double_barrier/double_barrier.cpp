@@ -2,6 +2,7 @@
 
 #include "recipes/double_barrier/enter_machine.hpp"
 #include "recipes/double_barrier/leave_machine.hpp"
+#include "zkrecipes/move_assign.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
@@ -81,11 +82,7 @@ barrier_member::barrier_member() noexcept = default;
 barrier_member::barrier_member(barrier_member&& other) noexcept = default;
 
 barrier_member& barrier_member::operator=(barrier_member&& other) noexcept {
-  if (this != &other) {
-    const barrier_member former(std::move(*this));
-    where_ = std::move(other.where_);
-  }
-  return *this;
+  return detail::move_assign(*this, other, &barrier_member::where_);
 }
 
 barrier_member::~barrier_member() {

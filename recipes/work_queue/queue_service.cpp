@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "client/backoff.hpp"
 #include "recipes/work_queue/claim.hpp"
 
 namespace zkr::recipes::tasks {
@@ -137,8 +138,9 @@ void serving_machine::repair(const std::string& missing) {
 
 void serving_machine::back_off(int conflicts) {
   if (conflicts < 2) return step_done();
-  const auto longest_us = std::uint64_t{250} << std::min(conflicts, 10);
-  after(std::chrono::microseconds(random_number(setup_->client) % longest_us), [this] { step_done(); });
+  const auto pause =
+      zkr::detail::random_backoff(setup_->client, std::chrono::microseconds(250), std::min(conflicts, 10));
+  after(pause, [this] { step_done(); });
 }
 
 void serving_machine::on_end() {

@@ -182,7 +182,6 @@ target_sources(
     transfer/live_tree.cpp
     transfer/location.cpp
     transfer/mirror.cpp
-    transfer/mirror_pass.cpp
     transfer/move.cpp
     transfer/move_permissions.cpp
     transfer/node_source.cpp
@@ -190,6 +189,7 @@ target_sources(
     transfer/recipe_merges.cpp
     transfer/sequence_counters.cpp
     transfer/source_checks.cpp
+    transfer/store_copy.cpp
     transfer/target_types.cpp
     trees/edit.cpp
     trees/find.cpp

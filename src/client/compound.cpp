@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "client/backoff.hpp"
 #include "client/core/access.hpp"
 
 namespace zkr::detail {
@@ -28,7 +29,7 @@ duration retry_pause(const operations& client, int failures) noexcept {
   constexpr duration first = std::chrono::milliseconds(8);
   constexpr int most_doublings = 7;
   const duration half = first * (1U << static_cast<unsigned>(std::min(failures, most_doublings))) / 2;
-  return half + duration(recipes::random_number(client) % static_cast<std::uint64_t>(half.count()));
+  return half + random_backoff(client, half);
 }
 
 }  // namespace zkr::detail

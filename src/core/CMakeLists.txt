@@ -21,7 +21,8 @@ target_sources(
     saved_text.cpp
     servers/published_config.cpp
     thread.cpp
-    files/whole_file.cpp)
+    files/whole_file.cpp
+    hash/sha1.cpp)
 
 zkr_public_headers(
   zkrecipes_core
@@ -38,6 +39,7 @@ zkr_public_headers(
   lifetime.hpp
   log_level.hpp
   maybe.hpp
+  move_assign.hpp
   path.hpp
   pollable_executor.hpp
   printing.hpp

@@ -1,24 +1,9 @@
 #include "zkrecipes/acl.hpp"
 
-#include <nettle/sha1.h>
-
-#include <array>
-
 #include "core/base64.hpp"
+#include "core/hash/sha1.hpp"
 
 namespace zkr {
-namespace {
-
-std::string base64_sha1(std::string_view text) {
-  sha1_ctx state;
-  sha1_init(&state);
-  sha1_update(&state, text.size(), reinterpret_cast<const std::uint8_t*>(text.data()));
-  std::array<std::uint8_t, SHA1_DIGEST_SIZE> hash{};
-  sha1_digest(&state, hash.size(), hash.data());
-  return detail::to_base64({reinterpret_cast<const char*>(hash.data()), hash.size()});
-}
-
-}  // namespace
 
 // These lists are never destroyed, because the destructor of a global object may still use a client.
 const acl_list& open_acl() {
@@ -43,7 +28,7 @@ std::string digest_id(std::string_view user, std::string_view password) {
 
 std::string digest_id(std::string_view credentials) {
   std::string id(credentials.substr(0, credentials.find(':')));
-  return id.append(":").append(base64_sha1(credentials));
+  return id.append(":").append(detail::to_base64(detail::sha1(credentials)));
 }
 
 }  // namespace zkr

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "client/calls/classify.hpp"
-#include "client/core/access.hpp"
+#include "client/compound.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
 #include "zkrecipes/recipes/kit/contender_data.hpp"
@@ -15,21 +15,11 @@ namespace {
 
 /// Reads the holder's znode again and again, and takes the step that is due. Every step may be repeated, so a lost reply
 /// needs no handling of its own.
-class lock_breaker final : public std::enable_shared_from_this<lock_breaker> {
+class lock_breaker final : public compound<break_result> {
  public:
-  lock_breaker(operations client, break_request request, handler<break_result> done)
-      : client_(std::move(client)), request_(std::move(request)), done_(std::move(done)) {}
-
-  void poll() {
-    if (request_.stop.stop_requested()) return finish(error(errc::cancelled, "break", request_.path));
-    if (!is_claim()) return read_holder();
-    // The epoch is read first: if the same leader is still there afterwards, that version belongs to its term.
-    client_.async_get(request_.epoch_path, then<node>([this](result<node> epoch) {
-                        if (!epoch) return retry_or_fail(epoch.error());
-                        epoch_ = *std::move(epoch);
-                        read_holder();
-                      }));
-  }
+  lock_breaker(operations client, break_request request)
+      : compound(std::move(client), "break", request.path, {.timeout = duration::max(), .stop = request.stop}),
+        request_(std::move(request)) {}
 
  private:
   using results = std::vector<transaction_result>;
@@ -46,15 +36,23 @@ class lock_breaker final : public std::enable_shared_from_this<lock_breaker> {
   /// For a znode whose mark has been erased, so that the holder is likely to find the next one.
   static constexpr duration short_poll_interval = std::chrono::milliseconds(10);
 
-  template <typename T, typename Step>
-  handler<T> then(Step step) {
-    return [self = shared_from_this(), step = std::move(step)](result<T> reply) mutable { step(std::move(reply)); };
+  void begin() override { poll(); }
+
+  void poll() {
+    if (request_.stop.stop_requested()) return finish(error(errc::cancelled, "break", request_.path));
+    if (!is_claim()) return read_holder();
+    // The epoch is read first: if the same leader is still there afterwards, that version belongs to its term.
+    steps().async_get(request_.epoch_path, step<node>([this](result<node> epoch) {
+                        if (!epoch) return retry_or_fail(epoch.error());
+                        epoch_ = *std::move(epoch);
+                        read_holder();
+                      }));
   }
 
   [[nodiscard]] bool is_claim() const noexcept { return !request_.epoch_path.empty(); }
 
   void read_holder() {
-    client_.async_get(request_.path, then<node>([this](result<node> found) { on_holder(std::move(found)); }));
+    steps().async_get(request_.path, step<node>([this](result<node> found) { on_holder(std::move(found)); }));
   }
 
   void on_holder(result<node> found) {
@@ -72,7 +70,7 @@ class lock_breaker final : public std::enable_shared_from_this<lock_breaker> {
 
   void take_step() {
     if (!asked_at_) return on_asked();
-    const auto now = recipes::clock_now(client_);
+    const auto now = recipes::clock_now(steps());
     if (now - *asked_at_ < patience()) return wait();
     if (!request_.lease) return finish(break_result::unanswered);
     if (is_claim() || (mark_ && now - mark_->since >= patience())) return delete_znode();
@@ -92,7 +90,7 @@ class lock_breaker final : public std::enable_shared_from_this<lock_breaker> {
     transaction writes;
     auto data = with_mark(payload_of(*holder_));
     const std::size_t at = recipes::set_at(writes, request_.path, data, holder_->stat.version);
-    client_.async_commit(std::move(writes), then<results>([this, at, data](const result<results>& written) {
+    steps().async_commit(std::move(writes), step<results>([this, at, data](const result<results>& written) {
                            // A client that writes all the time must not keep the break from its next step.
                            if (!written && written.error().code() == errc::bad_version)
                              return !asked_at_ && ++conflicts_ < most_attempts ? poll() : take_step();
@@ -105,13 +103,13 @@ class lock_breaker final : public std::enable_shared_from_this<lock_breaker> {
 
   void saw_mark(const node& znode) {
     if (!is_marked(znode) || (mark_ && mark_->version == znode.stat.version)) return;
-    mark_ = standing_mark{znode.stat.version, recipes::clock_now(client_)};
+    mark_ = standing_mark{znode.stat.version, recipes::clock_now(steps())};
   }
 
   void rewrite_epoch() {
     transaction writes;
     recipes::set_at(writes, request_.epoch_path, epoch_.data, epoch_.stat.version);
-    client_.async_commit(std::move(writes), then<results>([this](const result<results>& written) {
+    steps().async_commit(std::move(writes), step<results>([this](const result<results>& written) {
                            written ? on_asked() : retry_or_fail(written.error());
                          }));
   }
@@ -125,7 +123,7 @@ class lock_breaker final : public std::enable_shared_from_this<lock_breaker> {
     } else {
       removal.remove(request_.path);
     }
-    client_.async_commit(std::move(removal), then<results>([this](const result<results>& removed) {
+    steps().async_commit(std::move(removal), step<results>([this](const result<results>& removed) {
                            if (removed) return finish(break_result::deleted);
                            if (mark_ && removed.error().code() == errc::bad_version)
                              return finish(break_result::overwritten);
@@ -135,7 +133,7 @@ class lock_breaker final : public std::enable_shared_from_this<lock_breaker> {
 
   /// A writer of a shared_mutex may have become a reader under the same number, and then it still holds.
   void on_gone() {
-    if (node_name(request_.path).find(writer_pattern) == std::string_view::npos) return done_(break_result::gone);
+    if (node_name(request_.path).find(writer_pattern) == std::string_view::npos) return end(break_result::gone);
     request_.path.replace(request_.path.rfind(writer_pattern), writer_pattern.size(), reader_pattern);
     request_.czxid = 0;
     holder_.reset();
@@ -145,16 +143,13 @@ class lock_breaker final : public std::enable_shared_from_this<lock_breaker> {
   }
 
   void on_asked() {
-    asked_at_ = recipes::clock_now(client_);
+    asked_at_ = recipes::clock_now(steps());
     if (request_.on_asked) request_.on_asked();
     wait();
   }
 
   void wait() {
-    const auto& core = recipe_access::core(client_);
-    auto& clock = core->runtime().clock();
-    clock.schedule(clock.now() + (was_erased_ ? short_poll_interval : poll_interval),
-                   [self = shared_from_this()] { recipes::run_handler(self->client_, [self] { self->poll(); }); });
+    pause(was_erased_ ? short_poll_interval : poll_interval, [this] { poll(); });
   }
 
   [[nodiscard]] static bool is_transient(const error& why) noexcept {
@@ -170,19 +165,17 @@ class lock_breaker final : public std::enable_shared_from_this<lock_breaker> {
   /// A stopped break leaves its request in place. One that has failed takes it back.
   void finish(const result<break_result>& outcome, int attempt = 1) {
     const bool stands = outcome ? *outcome == break_result::deleted : outcome.error().code() == errc::cancelled;
-    if (stands || !holder_ || !is_marked(*holder_)) return done_(outcome);
+    if (stands || !holder_ || !is_marked(*holder_)) return end(outcome);
     transaction writes;
     recipes::set_at(writes, request_.path, std::string(payload_of(*holder_)), holder_->stat.version);
-    client_.async_commit(std::move(writes), then<results>([this, attempt, outcome](const result<results>& written) {
+    steps().async_commit(std::move(writes), step<results>([this, attempt, outcome](const result<results>& written) {
                            const bool tries_again =
                                !written && is_transient(written.error()) && attempt < most_attempts;
-                           tries_again ? finish(outcome, attempt + 1) : done_(outcome);
+                           tries_again ? finish(outcome, attempt + 1) : end(outcome);
                          }));
   }
 
-  operations client_;
   break_request request_;
-  handler<break_result> done_;
   std::optional<node> holder_;  ///< As it was last read.
   std::optional<standing_mark> mark_;
   bool was_erased_ = false;
@@ -194,8 +187,7 @@ class lock_breaker final : public std::enable_shared_from_this<lock_breaker> {
 }  // namespace
 
 void async_break(const operations& client, break_request request, handler<break_result> done) {
-  const auto breaker = std::make_shared<lock_breaker>(client, std::move(request), std::move(done));
-  recipes::run_handler(client, [breaker] { breaker->poll(); });
+  std::make_shared<lock_breaker>(client, std::move(request))->run(std::move(done));
 }
 
 }  // namespace zkr::detail

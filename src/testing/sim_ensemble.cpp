@@ -19,14 +19,12 @@ constexpr duration between_attempts = std::chrono::milliseconds(50);
 }  // namespace
 
 sim_ensemble::sim_ensemble(sim_world& world, settings rules, std::function<void(std::size_t)> has_output)
-    : world_(world),
-      rules_(rules),
-      has_output_(std::move(has_output)),
+    : sim_quorum(world, rules, std::move(has_output)),
       wires_(
           world, rules.members, [this](std::size_t to) { return members_[to]->takes_messages(); },
           [this](std::size_t to, std::size_t from, sim_message& what) { members_[to]->on_message(from, what); }) {
   for (std::size_t i = 0; i < rules.members; ++i) members_.push_back(std::make_unique<sim_member>(*this, world, i));
-  for (const auto& one : members_) look(*one);
+  for (const auto& one : members_) look(one->id());
 }
 
 std::optional<std::size_t> sim_ensemble::leader() const {
@@ -63,7 +61,12 @@ bool sim_ensemble::is_there(const sim_member& other, const sim_member& for_whom)
   return &other != &for_whom && other.running() && !other.paused() && wires_.joined(other.id(), for_whom.id());
 }
 
-void sim_ensemble::look(sim_member& who) {
+void sim_ensemble::expire(backend::session_id which) {
+  if (const auto leading = leader()) member(*leading).leadership()->expire(which);
+}
+
+void sim_ensemble::look(std::size_t which) {
+  sim_member& who = member(which);
   const auto wait = quiet_time + world_.between(duration(0), most_hesitation);
   who.later(world_.clock.now() + wait, [this, &who] { try_once(who); });
 }

@@ -19,7 +19,8 @@ bool changes_znodes(std::string_view request) {
 }  // namespace
 
 sim_ensemble& ensemble_of(simulation::process& one) {
-  return dynamic_cast<sim_member&>(static_cast<sim_process&>(one).network().server(0)).ensemble();
+  auto& first = dynamic_cast<sim_member&>(static_cast<sim_process&>(one).network().server(0));
+  return dynamic_cast<sim_ensemble&>(first.ensemble());
 }
 
 void move_to_server(simulation::process& one, std::size_t server) {

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "server/storage/record_codec.hpp"
-#include "testing/sim_ensemble.hpp"
 #include "wire/codec.hpp"
 
 namespace zkr::testing {
@@ -31,7 +30,7 @@ bool needs_owner(std::string_view request) {
 
 }  // namespace
 
-sim_leader::sim_leader(sim_ensemble& of, sim_world& world, sim_member& self, std::int64_t epoch)
+sim_leader::sim_leader(sim_quorum& of, sim_world& world, sim_leader_host& self, std::int64_t epoch)
     : of_(of), world_(world), self_(self), epoch_(epoch), began_(world.clock.now()) {
   loop();
 }

@@ -7,9 +7,25 @@
 #include <vector>
 
 #include "server/requests/processor.hpp"
-#include "testing/sim_member.hpp"
+#include "testing/sim_quorum.hpp"
 
 namespace zkr::testing {
+
+/// The part of sim_member that its leadership uses.
+class sim_leader_host : public sim_server {
+ public:
+  [[nodiscard]] virtual std::size_t id() const noexcept = 0;
+  [[nodiscard]] virtual const sim_log& log() const noexcept = 0;
+  [[nodiscard]] virtual std::int64_t last_zxid() const noexcept = 0;
+  virtual void leave() = 0;
+  virtual void append(std::shared_ptr<const sim_entry> entry) = 0;
+  virtual void later(time_point at, unique_function<void()> work) = 0;
+  virtual void commit(std::int64_t zxid) = 0;
+  virtual void begin_serving(std::int64_t epoch) = 0;
+  virtual void answer(backend::connection_id to, std::string frame) = 0;
+  virtual void admit(backend::connection_id which, backend::session_id session) = 0;
+  virtual void reject(backend::connection_id which) = 0;
+};
 
 /// A member's leadership, from its election until it steps down: decides requests, proposes what they become, commits what
 /// a majority has, and counts the sessions' time.
@@ -21,7 +37,7 @@ namespace zkr::testing {
 /// and a write is accepted if its server is the owner when the write leaves the queue.
 class sim_leader final : private backend::journal {
  public:
-  sim_leader(sim_ensemble& of, sim_world& world, sim_member& self, std::int64_t epoch);
+  sim_leader(sim_quorum& of, sim_world& world, sim_leader_host& self, std::int64_t epoch);
   sim_leader(const sim_leader&) = delete;
   sim_leader& operator=(const sim_leader&) = delete;
   ~sim_leader() override;
@@ -91,9 +107,9 @@ class sim_leader final : private backend::journal {
   void send(std::size_t member, sim_message what);
   void arm_expiry();
 
-  sim_ensemble& of_;
+  sim_quorum& of_;
   sim_world& world_;
-  sim_member& self_;
+  sim_leader_host& self_;
   const std::int64_t epoch_;
   const time_point began_;
   bool established_ = false;

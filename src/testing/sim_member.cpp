@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "testing/sim_ensemble.hpp"
-#include "testing/sim_leader.hpp"
 #include "wire/codec.hpp"
 
 namespace zkr::testing {
@@ -38,7 +36,7 @@ decision who_decides(wire::opcode of) {
 
 }  // namespace
 
-sim_member::sim_member(sim_ensemble& of, sim_world& world, std::size_t id)
+sim_member::sim_member(sim_quorum& of, sim_world& world, std::size_t id)
     : of_(of), world_(world), id_(id), serving_(serving_options(world, id), world.instant_now()) {}
 
 sim_member::~sim_member() = default;
@@ -104,7 +102,7 @@ void sim_member::leave() {
   hang_up();
   enter(role::looking);
   close_all();
-  of_.look(*this);
+  of_.look(id_);
 }
 
 void sim_member::close_all() {
@@ -132,7 +130,7 @@ void sim_member::kill() {
 
 void sim_member::start() {
   if (std::exchange(running_, true)) return;
-  of_.look(*this);
+  of_.look(id_);
 }
 
 void sim_member::restore(const sim_log& log, std::int64_t epoch) {
@@ -258,9 +256,7 @@ void sim_member::forget(backend::connection_id which) {
   handshakes_.erase(which);
 }
 
-void sim_member::expire(backend::session_id which) {
-  if (const auto leader = of_.leader()) of_.member(*leader).leadership()->expire(which);
-}
+void sim_member::expire(backend::session_id which) { of_.expire(which); }
 
 void sim_member::answer(backend::connection_id to, std::string frame) {
   in_order([this, to, frame = std::move(frame)] {

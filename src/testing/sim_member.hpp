@@ -6,22 +6,20 @@
 #include <memory>
 #include <vector>
 
+#include "testing/sim_leader.hpp"
 #include "testing/sim_messages.hpp"
 #include "testing/sim_server.hpp"
 #include "testing/sim_world.hpp"
 
 namespace zkr::testing {
 
-class sim_ensemble;
-class sim_leader;
-
 /// A member of an ensemble: its log, what it has applied of it, and its clients. Answers reads by itself; what has to be
 /// decided goes to the leader, which may be itself.
-class sim_member final : public sim_server {
+class sim_member final : public sim_leader_host {
  public:
   enum class role : std::uint8_t { looking, following, leading };
 
-  sim_member(sim_ensemble& of, sim_world& world, std::size_t id);
+  sim_member(sim_quorum& of, sim_world& world, std::size_t id);
   sim_member(const sim_member&) = delete;
   sim_member& operator=(const sim_member&) = delete;
   ~sim_member() override;
@@ -35,25 +33,25 @@ class sim_member final : public sim_server {
   void forget(backend::connection_id which) override;
   void expire(backend::session_id which) override;
 
-  [[nodiscard]] sim_ensemble& ensemble() noexcept { return of_; }
+  [[nodiscard]] sim_quorum& ensemble() noexcept { return of_; }
 
   // ---- for the ensemble
-  [[nodiscard]] std::size_t id() const noexcept { return id_; }
+  [[nodiscard]] std::size_t id() const noexcept override { return id_; }
   [[nodiscard]] role doing() const noexcept { return role_; }
   [[nodiscard]] bool takes_messages() const noexcept { return !running_ || !paused_; }  // a dead one: into the void
   [[nodiscard]] bool serves() const noexcept { return serves_; }
   /// The server that it follows, or has followed last.
   [[nodiscard]] std::size_t followed() const noexcept { return followed_; }
   [[nodiscard]] sim_leader* leadership() noexcept { return leader_.get(); }
-  [[nodiscard]] const sim_log& log() const noexcept { return log_; }
-  [[nodiscard]] std::int64_t last_zxid() const noexcept { return log_.empty() ? 0 : log_.back()->zxid(); }
+  [[nodiscard]] const sim_log& log() const noexcept override { return log_; }
+  [[nodiscard]] std::int64_t last_zxid() const noexcept override { return log_.empty() ? 0 : log_.back()->zxid(); }
   /// Of the last leader whose history it has.
   [[nodiscard]] std::int64_t epoch() const noexcept { return epoch_; }
   void on_message(std::size_t from, sim_message& what);
   void lead(std::int64_t epoch);
   void follow(std::size_t leader);
   /// Leaves its quorum: all client connections close.
-  void leave();
+  void leave() override;
   void kill();
   void start();
   /// Replaces its data with a committed log. It must have been killed.
@@ -71,14 +69,14 @@ class sim_member final : public sim_server {
   void limit_sessions(duration most) noexcept { longest_session_ = most; }
 
   // ---- for its leadership
-  void append(std::shared_ptr<const sim_entry> entry) { log_.push_back(std::move(entry)); }
+  void append(std::shared_ptr<const sim_entry> entry) override { log_.push_back(std::move(entry)); }
   /// Runs `work` later, while the member runs and keeps its role; not before it goes on where it is paused.
-  void later(time_point at, unique_function<void()> work);
-  void commit(std::int64_t zxid);
-  void begin_serving(std::int64_t epoch);
-  void answer(backend::connection_id to, std::string frame);
-  void admit(backend::connection_id which, backend::session_id session);
-  void reject(backend::connection_id which);
+  void later(time_point at, unique_function<void()> work) override;
+  void commit(std::int64_t zxid) override;
+  void begin_serving(std::int64_t epoch) override;
+  void answer(backend::connection_id to, std::string frame) override;
+  void admit(backend::connection_id which, backend::session_id session) override;
+  void reject(backend::connection_id which) override;
 
  private:
   /// A request of a connection, in its turn.
@@ -104,7 +102,7 @@ class sim_member final : public sim_server {
   void relay_to_leader(std::size_t observer, sim_message& what);
   void hang_up();
 
-  sim_ensemble& of_;
+  sim_quorum& of_;
   sim_world& world_;
   const std::size_t id_;
   backend::processor serving_;

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "testing/sim_network.hpp"
-
 namespace zkr::testing {
 namespace {
 
@@ -12,10 +10,8 @@ std::string host_name_of(std::size_t server) { return "zk" + std::to_string(serv
 
 }  // namespace
 
-sim_names::sim_names(sim_world& world, sim_network& network, std::size_t servers)
-    : world_(world),
-      other_ensemble_(world, [&network, servers] { network.collect(servers); }),
-      closed_port_(world, [] {}) {
+sim_names::sim_names(sim_world& world, std::size_t servers, std::function<void()> has_output)
+    : world_(world), other_ensemble_(world, std::move(has_output)), closed_port_(world, [] {}) {
   // Its session IDs differ from ours, and it is the busier ensemble. A server with a lower zxid would turn our clients away.
   constexpr std::int64_t other_server_id = 77;
   const auto own_id = std::exchange(world.rules.first_server_id, other_server_id);
@@ -23,8 +19,6 @@ sim_names::sim_names(sim_world& world, sim_network& network, std::size_t servers
   world.rules.first_server_id = own_id;
   other_ensemble_.serving().begin_epoch(std::int64_t{1000} << 32U);
   closed_port_.kill();
-  network.add(other_ensemble_);
-  network.add(closed_port_);
   while (addresses_.size() < servers) addresses_.push_back(new_address());
   publish();
 }

@@ -1,21 +1,25 @@
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "testing/sim_host.hpp"
 #include "testing/sim_lone_server.hpp"
 #include "transport/addresses/background_resolver.hpp"
 
 namespace zkr::testing {
 
-class sim_network;
-struct sim_host;
-
 /// The host names and addresses of the simulated servers, their name server, and another ensemble that inherits old addresses.
 class sim_names {
  public:
-  sim_names(sim_world& world, sim_network& network, std::size_t servers);
+  /// @param has_output  It is called when the other ensemble has something to send.
+  sim_names(sim_world& world, std::size_t servers, std::function<void()> has_output);
+
+  // The network has to add these two after its own servers, in this order.
+  [[nodiscard]] sim_server& other_ensemble() noexcept { return other_ensemble_; }
+  [[nodiscard]] sim_server& closed_port() noexcept { return closed_port_; }
 
   [[nodiscard]] static std::string host_list(const std::vector<std::size_t>& servers);
   /// Looks the names up on virtual time.

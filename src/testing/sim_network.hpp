@@ -39,7 +39,12 @@ class sim_network {
   [[nodiscard]] sim_server& server(std::size_t which) const { return *servers_.at(which).server; }
 
   /// Clients that connect from now on use host names. Call it once, after the servers have been added.
-  sim_names& use_names() { return *(names_ = std::make_unique<sim_names>(world_, *this, servers_.size())); }
+  sim_names& use_names() {
+    names_ = std::make_unique<sim_names>(world_, servers_.size(), [this, next = servers_.size()] { collect(next); });
+    add(names_->other_ensemble());
+    add(names_->closed_port());
+    return *names_;
+  }
   /// Returns null before use_names().
   [[nodiscard]] sim_names* names() const noexcept { return names_.get(); }
 

@@ -5,16 +5,12 @@ import json
 import contextlib
 import itertools
 import re
-import signal
 import unittest
-from pathlib import Path
 
 from durable import connection
 from faulty_relay import WRITES, bystander, fault, relays
 from node_requests import create
 from tool import FACTOR, PLAIN, TOOL, tool_test, wait_until
-
-PING_BYTES = 12
 
 
 class faster_writer(bystander):
@@ -28,12 +24,6 @@ class faster_writer(bystander):
 
     def act(self, frame):
         self.session.call_all([create("/app/n", flags=2)])
-
-
-def unread_bytes(address):
-    """Returns how many bytes wait in the sockets of a local server."""
-    rows = map(str.split, Path("/proc/net/tcp").read_text("ascii").splitlines())
-    return sum(int(row[4].split(":")[1], 16) for row in rows if row[1].endswith(f":{int(address.split(':')[1]):04X}"))
 
 
 class completeness(tool_test):
@@ -83,27 +73,6 @@ class completeness(tool_test):
             self.assertEqual([self.succeeds("get", f"{words[2]}/tasks/{id}") for id in (1, 2)], ["first", "second"])
         self.assertGreater(advised, 1)
 
-    def test_a_following_mirror_that_is_stopped_during_an_outage_says_whether_it_is_behind(self):
-        other = self.start(TOOL, "server", "--port", "0")
-        there = wait_until(other.out, "the address").split()[-1]
-        for servers, path in (self.servers, "/changed"), (self.servers, "/same"), (there, "/source"):
-            self.succeeds("--servers", servers, "create", path)
-        changed, same, without_source = (self.start(TOOL, "mirror", *ends, "--follow", env=self.env) for ends in (
-            ("/changed", f"{there}/a"), ("/same", f"{there}/b"), (f"{there}/source", "/c")))
-        wait_until(lambda: changed.out() and same.out() and without_source.out(), "the first passes")
-        other.send(signal.SIGSTOP)
-        self.succeeds("create", "/changed/new")
-        wait_until(lambda: unread_bytes(there) % PING_BYTES != 0, "the mirror's first request to the target")
-        changed.process.terminate()
-        other.process.kill()
-        self.assertEqual(changed.wait(), 1)
-        self.assertIn("interrupted before TARGET was complete", changed.err())
-
-        wait_until(lambda: "disconnected from SOURCE" in without_source.err(), "the report of the outage")
-        for mirror in without_source, same:
-            mirror.process.terminate()
-            self.assertEqual((mirror.wait(), "warning: stopped while" in mirror.err()), (0, mirror is without_source), mirror.err())
-
     def test_a_created_chroot_gets_the_acl(self):
         self.env["ZKR_AUTH"] = "digest:ann:secret"
         for line in ("create /a ACL", "lock /a ACL -- true", "elect /a ACL -- true", "register /a ACL -- true", "queue put /a task ACL",
@@ -149,20 +118,6 @@ class completeness(tool_test):
         self.start(TOOL, "server", "--port", self.servers.split(":")[1])
         wait_until(lambda: len(leader.events("granted")) > terms, "a term on the empty server")
         self.assertRegex(self.succeeds("acl", "get", "/top/app"), r"^digest:ann:\S+\n$")
-
-    def test_a_following_mirror_reports_a_znode_that_has_no_event(self):
-        # Such a server sends no event, and the cache's own check would need minutes to reach the middle of this tree.
-        server = self.start(TOOL, "server", "--port", "0", "--compat", "3.9")
-        self.env["ZKR_SERVERS"] = address = wait_until(server.out, "the address").split()[-1]
-        self.enterContext(contextlib.closing(connection(address))).call_all([create("/a"), *(create(f"/a/{n:03}") for n in range(600))])
-        mirrors = [self.start(TOOL, "mirror", "/a", target, "--follow", env=self.env) for target in ("/b", "/c")]
-        wait_until(lambda: all(one.out() for one in mirrors), "the first passes")
-        self.succeeds("create", "/a/300/hidden", "data", "--acl", "world:anyone:a")
-        wait_until(lambda: all("/a/300/hidden" in one.err() for one in mirrors), "the reports")
-        mirrors[0].process.terminate()
-        self.assertEqual(mirrors[0].wait(), 1)
-        self.succeeds("acl", "set", "/a/300/hidden", "world:anyone:cdrwa")
-        wait_until(lambda: "+ /c/300/hidden" in mirrors[1].out(), "the copy")
 
 
 if __name__ == "__main__":

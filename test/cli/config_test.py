@@ -180,6 +180,15 @@ class config_test(tool_test):
         watching.send(signal.SIGTERM)
         self.assertEqual((watching.wait(), [line for line in watching.err().splitlines() if "waiting for one" not in line]), (0, []))
 
+    def test_watch_reports_a_damaged_generation_and_goes_on(self):
+        self.publish("a=1\n")
+        overwrite(self.servers, f"{PATH}/{self.succeeds('ls', PATH).strip()}", "a=2\n")
+        watching = self.watch()
+        wait_until(lambda: "does not match its size or checksum" in watching.err(), "the report")
+        self.publish("a=3\n")
+        wait_until(lambda: watching.out() == "generation 2\n+ a=3\n", "the repair")
+        self.assertEqual(watching.err().count("checksum"), 1, watching.err())
+
     def test_watch_in_json(self):
         self.publish("a=1\n")
         watching = self.watch("--json")

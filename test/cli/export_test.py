@@ -102,7 +102,7 @@ class there_and_back(export_test):
         exported = self.zkr("export", env=large).stdout
         run = self.zkr("import", data=line("/first").encode() + exported)
         self.assertEqual(run.returncode, 1)
-        self.assertRegex(run.stderr.decode(), r"zkr: import /large: too_large \(.*1800000 bytes.*jute.maxbuffer limit\); .*created at least 1 nodes")
+        self.assertRegex(run.stderr.decode(), r"/large: connection_loss \(.*about 1800\d+ bytes exceeds the server's jute.maxbuffer.*created at least 1 nodes")
 
 
 class files(export_test):

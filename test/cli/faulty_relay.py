@@ -35,10 +35,7 @@ class fault:
 
 
 class bystander:
-    """Acts while the tool runs. The servers have answered every earlier request when `act` or `is_finished` is called."""
-
-    is_polling = False  # The tool never exits by itself.
-    cuts_connections = False  # `is_finished` sets it to start an outage before the tool hears of anything new.
+    """Acts while the tool runs. The servers have answered every earlier request when `act` is called."""
 
     def wants(self, frame):
         """Returns whether to act before the server receives this request."""
@@ -46,10 +43,6 @@ class bystander:
 
     def act(self, frame):
         pass
-
-    def is_finished(self, errors):
-        """Called if `is_polling` whenever the tool is idle, with its output so far. True sends it SIGTERM."""
-        return True
 
 
 def split_frames(buffer):
@@ -144,26 +137,18 @@ class relays:
             listener.close()
 
     def run(self, words, env, planned=None, other=bystander()):
-        """Returns the exit status and the standard error of a command, and also its standard output if `other.is_polling`."""
+        """Returns the exit status and the standard error of a command."""
         with tempfile.TemporaryFile() as errors:
             process = subprocess.Popen(words, env=env, stdin=subprocess.DEVNULL,
-                                       stdout=errors if other.is_polling else subprocess.DEVNULL, stderr=errors)
+                                       stdout=subprocess.DEVNULL, stderr=errors)
             ended = os.pidfd_open(process.pid)
             links = []
             try:
                 deadline = time.monotonic() + 60 * FACTOR
-                is_polling = other.is_polling
                 while True:
                     ends = [ended, *self.ports, *(end for one in links for end in (one.client, one.server))]
-                    ready = select.select(ends, [], [], 0.01 if is_polling else 60 * FACTOR)[0]
-                    said = "" if ready else os.pread(errors.fileno(), 1 << 16, 0).decode()
-                    assert (ready or is_polling) and time.monotonic() < deadline, f"the tool hangs: {said}"
-                    if not ready and not any(one.unanswered for one in links) and other.is_finished(said):
-                        process.terminate()
-                        is_polling = False
-                    while other.cuts_connections and links:
-                        links.pop().close()
-                    other.cuts_connections = False
+                    ready = select.select(ends, [], [], 60 * FACTOR)[0]
+                    assert ready and time.monotonic() < deadline, f"the tool hangs: {os.pread(errors.fileno(), 1 << 16, 0)}"
                     if not self.relay(ready, links, planned, other) or ended in ready:
                         break
             finally:

@@ -17,11 +17,11 @@ from tool import FACTOR, PLAIN, TOOL, tool_test, wait_until
 
 CTRL_C = "Ctrl-C"
 # These are interrupted at their first write. {0} is a tree, and {1} has a lock.
-CHANGING = ("cp {0} {0}-new", "mv {0} {0}-new", "mirror {0} {0}-new", "mirror {0} {0}-new --follow", "import tree --under {0}-new",
+CHANGING = ("cp {0} {0}-new", "mv {0} {0}-new", "mirror {0} {0}-new", "import tree --under {0}-new",
             "rm -r {1}", "break {1}/lock")
 # These run until they are stopped, which is no failure. Each is interrupted when it has printed something.
 FOLLOWING = ("watch {0}", "config watch /config", "elect {1}/lock --observe", "elect {1}/other --events", "register {1}/host", "top",
-             "overview {1} --watch", "mirror {0} {0}-new --follow", "server --port 0")
+             "overview {1} --watch", "server --port 0")
 
 
 class interrupter(bystander):

@@ -105,10 +105,9 @@ class live_scenario(bystander):
         self.env = {name: value for name, value in PLAIN.items() if not name.startswith("ZKR_")}
         self.env["XDG_STATE_HOME"] = str(self.directory)
         self.relays = stack.enter_context(contextlib.closing(relays()))
-        self.verb = self.random.choice(["mv"] * 6 + ["cp", "cp", "mirror", "follow", "follow", "export", "import"])
-        self.is_polling = self.verb == "follow"
-        self.replaces = self.verb in ("mirror", "follow") or self.chance(0.6)
-        self.disaster = self.random.choice(["wipe", "restore"]) if self.chance(0.4 if self.is_polling else 0.1) else None
+        self.verb = self.random.choice(["mv"] * 6 + ["cp", "cp", "mirror", "mirror", "mirror", "export", "import"])
+        self.replaces = self.verb == "mirror" or self.chance(0.6)
+        self.disaster = self.random.choice(["wipe", "restore"]) if self.chance(0.1) else None
         self.server = None
         here = self.start_server("first") if self.disaster or not shared else shared
         there = shared or (self.start_server() if self.disaster or self.chance(0.5) else here)
@@ -124,7 +123,7 @@ class live_scenario(bystander):
         self.turns = self.random.choice([0, 1, 1, 1, 2, 4]) if self.verb != "import" else 0
         self.strikes_late = self.verb == "mv" and self.chance(0.6)
         self.requests = 0
-        self.has_acted = self.is_deleting = self.has_backup = self.has_gone_on = False
+        self.has_acted = self.is_deleting = self.has_backup = False
         self.saved = None  # The target's data at the moment of the disaster.
 
     def chance(self, probability):
@@ -169,7 +168,7 @@ class live_scenario(bystander):
     def fill_target(self):
         target, wanted = self.target, data_of(self.source.tree())
         target.client.succeed([create(parent(target.top))])
-        if self.is_polling or self.chance(0.55 if self.replaces or self.verb == "mv" else 1):
+        if self.chance(0.55 if self.replaces or self.verb == "mv" else 1):
             return
         for path in sorted(wanted):
             if path == "/" or self.chance(0.6):
@@ -196,15 +195,15 @@ class live_scenario(bystander):
         names_source = self.source.top.encode() in frame
         if self.verb == "mv" and names_source and (opcode in (DELETE, MULTI) or b"/_zkr_mv_" in frame):
             self.is_deleting = True
-        if self.disaster and not self.is_polling:
+        if self.disaster:
             return self.saved is None and self.requests > 2 and self.chance(0.2)
         if self.strikes_late:
             return self.turns > 0 and opcode in (DELETE, MULTI) and self.chance(0.4)
-        return self.turns > 0 and self.chance(0.03 if self.is_polling else 0.1)
+        return self.turns > 0 and self.chance(0.1)
 
     def act(self, frame):
         self.has_acted = True
-        if self.disaster and not self.is_polling:
+        if self.disaster:
             return self.strike() if self.disaster == "wipe" or self.has_backup else self.back_up()
         self.turns -= 1
         is_at_target = self.verb in ("mv", "cp") and self.chance(0.7 if self.target.top.encode() in frame else 0.05)
@@ -219,7 +218,7 @@ class live_scenario(bystander):
             ["set", "set", "recreate", "recreate", "recreate", "create", "delete", "hide", "reap", "lock"])
         if is_at_target and action not in ("set", "recreate"):
             action = "recreate"
-        if (self.is_polling and path == "/" and action in ("delete", "recreate")) or (self.disaster and action == "hide"):
+        if self.disaster and action == "hide":
             action = "set"
         self.log.append(f"  {action} {where.whole(path)} before request {self.requests}")
         self.seen[action] += 1
@@ -317,46 +316,6 @@ class live_scenario(bystander):
         source.written = moved | {path: data for path, data in data_of(self.history[-1]).items() if path not in moved}
         self.touched |= set(self.first_source) | set(source.written)
 
-    def go_on(self):
-        """The application does not know about the disaster. Its writes give every znode new zxids."""
-        self.has_gone_on = True
-        for path in sorted(self.source.tree()):
-            self.source.commit(*((set_data, path, next(self.values)) for _ in range(3)))
-            self.source.make(join(path, "/after"), next(self.values))
-
-    def is_finished(self, errors):
-        """Drives `mirror --follow`: the application's turns, and then the disaster, each once the target has caught up."""
-        if self.saved is not None:
-            assert self.saved.items() <= data_of(self.target.tree()).items(), "the mirror has destroyed the only copy"
-            if "suspended" in errors and not self.has_gone_on:
-                self.go_on()
-                return False
-            return self.has_gone_on
-        assert "suspended" not in errors, "the mirror doubts a source that has kept its data"
-        if "created " not in errors:
-            return False  # The first pass has not ended.
-        if self.turns > 0 and self.target.tree():
-            self.cuts_connections = self.chance(0.3)
-            self.seen["outage"] += self.cuts_connections
-            self.act(b"")
-            while self.cuts_connections and self.turns > 0:
-                self.act(b"")
-            return False
-        wanted = {path: node for path, node in self.source.tree().items() if not self.is_ephemeral(path)}
-        if not wanted or any(node.acl == PRIVATE for node in wanted.values()):
-            return bool(self.target.tree())
-        if data_of(wanted) != data_of(self.target.tree()) or not self.disaster:
-            return data_of(wanted) == data_of(self.target.tree())
-        self.has_acted = True
-        if self.disaster == "restore" and not self.has_backup:
-            self.back_up()
-        elif self.disaster == "restore" and "/later" not in wanted:
-            # A pass can copy a znode before the mirror's cache has it. The pass that copies this one comes after that.
-            self.source.make("/later", next(self.values))
-        else:
-            self.strike()
-        return False
-
     @staticmethod
     def is_ephemeral(path):
         return "/lock-" in path
@@ -378,7 +337,7 @@ class live_scenario(bystander):
         if self.verb == "import":
             file.write_text("".join(json.dumps({"path": self.target.whole(path), "data": node.data.decode()}) + "\n"
                                     for path, node in self.first_source.items()), "ascii")
-        words = {"mirror": ["mirror", *ends, "--allow-empty"], "follow": ["mirror", *ends, "--follow"],
+        words = {"mirror": ["mirror", *ends, "--allow-empty"],
                  "export": ["export", self.source.top, "-o", str(file)],
                  "import": ["import", str(file), "--servers", there, *replace]}.get(self.verb, [self.verb, *ends, *replace])
         words += [] if self.verb == "import" else ["--servers", here]
@@ -396,15 +355,13 @@ class live_scenario(bystander):
             self.check_move(status)
             if status != 0 and self.source.tree():
                 self.continue_move(words)
-        elif self.is_polling:
-            self.check_follower(status)
         elif status == 0 and self.verb == "export":
             lines = map(json.loads, file.read_text("ascii").splitlines())
             self.check_copy(subtree({line["path"]: line.get("data", "").encode() for line in lines}, self.source.top),
                             errors)
         elif status == 0:
             self.check_copy(data_of(self.target.tree() if "keep their type" in errors else self.target.lasting_tree()), errors)
-        assert status != 0 or not self.is_job or self.disaster or self.verb in ("follow", "import") or "-runs" in errors, \
+        assert status != 0 or not self.is_job or self.disaster or self.verb == "import" or "-runs" in errors, \
             "the job's history was left behind silently"
 
     def check_move(self, status):
@@ -466,11 +423,3 @@ class live_scenario(bystander):
             is_known = top == "/queue" or all(state[top].data.startswith(b"zkr-") for state in self.history if top in state)
             inner = [top] if top == "/store" else ["/queue/tasks", "/queue/taken"]
             assert not (is_intact and is_known) or all(map(is_past_state, inner)), f"the copy of {top} is torn: {copy}"
-
-    def check_follower(self, status):
-        copy = self.target.tree()
-        if self.saved is not None:
-            assert status == 1 and self.saved.items() <= data_of(copy).items(), "the mirror has destroyed the only copy"
-        elif status == 0 and any(node.acl == PRIVATE for node in self.history[-1].values()):
-            lost = [path for path in self.first_source if path not in copy and all(path in one for one in self.history)]
-            assert not lost, f"the mirror has deleted {lost}"

@@ -117,14 +117,6 @@ class patterns(contenders_test):
             self.assertCountEqual(self.succeeds("ls", f"/{number}").split(), ["stays", "parent"])
         self.assertEqual(self.succeeds("ls", "/register").split(), ["stays"])
 
-    def test_the_option_for_persistent_parents_fails_and_says_what_to_do(self):
-        advice = "remove it, because paths are persistent by default"
-        for words in (("lock", "/p"), ("elect", "/p"), ("cron", "/p", "@every 1s"), ("register", "/p")):
-            self.fails(2, advice, *words, "--persistent-parents", "--", "true")
-        defaults = self.folder / "defaults"
-        defaults.write_text("[lock]\npersistent-parents = true\n")
-        self.fails(2, advice, "--config", str(defaults), "lock", "/p", "--", "true")
-
     def test_doctor_warns_of_very_many_unused_paths(self):
         session = self.session()
 

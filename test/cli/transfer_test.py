@@ -105,7 +105,7 @@ class roots(transfer_test):
     def test_a_mirror_needs_an_option_for_a_root_as_its_target(self):
         address, there = self.other()
         self.here.write({"/app": znode(), "/app/a": znode()})
-        for words in ["/app", f"{address}/"], ["/", f"{address}/", "--allow-empty"], ["/app", f"{address}/", "--follow"]:
+        for words in ["/app", f"{address}/"], ["/", f"{address}/", "--allow-empty"]:
             self.fails(2, "--allow-root", "mirror", *words)  # although nothing would be deleted yet
         there.write({"/kafka": znode(), "/kafka/topic": znode()})
         for servers in address, f"{address}/kafka":
@@ -183,7 +183,7 @@ class counters(transfer_test):
         ask("/set_next_sequence", {"path": "/q", "number": 2_000_000_000})
         commands = [["cp", "/q", "/cp"], ["mirror", "/q", "/mirror"], ["import", "--under", "/import"], ["mv", "/q", "/mv"]]
         exported = self.succeeds("export", "/q").encode()
-        for words in [*commands, ["cp", "/q", "/cp", "-n"], ["mirror", "/q", "/mirror", "--follow"]]:
+        for words in [*commands, ["cp", "/q", "/cp", "-n"]]:
             self.fails(1, "lose data; copy the server's data directory instead", *words, data=exported)
         self.assertEqual(self.succeeds("ls", "/"), "q\nzookeeper\n")
         carrying = self.start(TOOL, "mv", "/q", "/carried", "--counters", "carry", env=self.env)
@@ -203,13 +203,6 @@ class counters(transfer_test):
         costly = json_lines({"path": "/r"}, {"path": "/r/0900000000"})
         self.fails(1, "--counters skip", "import", data=costly)
         self.assertIn("not carried over", self.warnings("import", "--counters", "skip", data=costly))
-
-    def test_a_follower_raises_the_counter_for_ephemeral_children(self):
-        self.here.write({"/a": znode()})
-        follower = self.start(TOOL, "mirror", "/a", "/b", "--follow", env=self.env)
-        wait_until(follower.out, "the first pass")
-        self.ephemeral("/a/lock")
-        wait_until(lambda: self.here.tree("/b") == {"/b": znode(counter=1)}, "the counter")
 
     def test_warns_only_if_fencing_tokens_can_decrease(self):
         address, there = self.other()
@@ -546,26 +539,6 @@ class live_applications(transfer_test):
         self.warnings("mv", "/q", "/moved", "--replace")
         self.assertEqual(list(self.data("/moved/tasks")), ["/moved/tasks", "/moved/tasks/2"])
 
-    def test_a_wiped_ensemble_with_the_same_zxids_suspends_its_mirror(self):
-        def start(data, port=0):
-            return self.second_server("--data", self.folder / data, port=port)
-
-        for data in ("default", "precious"):
-            server, address = start(data)
-            client = self.client(address)
-            client.write({"/app": znode(data.encode())})
-            if data == "default":
-                client.call_all([delete("/none")] * 100)  # With these zxids the server accepts the mirror at once.
-                server.send(signal.SIGKILL)
-                server.wait()
-        follower = self.start(TOOL, "mirror", f"{address}/", "/copy", "--follow", env=self.env)
-        wait_until(follower.out, "the first pass")
-        server.send(signal.SIGKILL)
-        server.wait()
-        start("default", address.split(":")[1])
-        wait_until(lambda: "suspended" in follower.err() or follower.out().count("\n") > 1, "the mirror's reaction", limit=60)
-        self.assertEqual(self.data("/copy/app"), {"/copy/app": b"precious"})
-
     def test_a_server_without_ttl_znodes_needs_no_doubt(self):
         config = self.folder / "zoo.cfg"
         config.write_text("extendedTypesEnabled=false\nclientPortAddress=127.0.0.1\n", "ascii")
@@ -588,6 +561,10 @@ class live_applications(transfer_test):
                 change = [word.format(f"v{number}") for word in change]
                 words = [verb, "/app", *([] if verb == "export" else [f"/copy{number}"])]
                 status, said = self.beside(lambda change=change: self.succeeds(*change), read_of("/app"), *words)
+                if verb == "mirror" and expected == 1:
+                    self.assertEqual((status, "were mirrored again" in said), (0, True), said)
+                    self.assertEqual(list(self.data("/app").values()), list(self.data(words[2]).values()))
+                    continue
                 self.assertEqual(status, expected, said)
                 self.assertIn(says, said)
 
@@ -634,7 +611,7 @@ class live_applications(transfer_test):
             self.succeeds("config", "set", source, "key=newest", "--history", "1")
 
         for words in ("cp", "--replace"), ("mirror",):
-            kept = 0
+            noticed = 0
             for skip in range(40):
                 source, store = f"/source-{words[0]}{skip}", f"/{words[0]}{skip}"
                 self.succeeds("config", "set", source, "key=new")
@@ -644,11 +621,12 @@ class live_applications(transfer_test):
                 status, said = self.interrupted(None, *words, source, store, other=other)
                 value = self.succeeds("config", "get", store, "key")
                 self.assertIn(value, ("new", "newest") if status == 0 else ("old", "new", "newest"), said)
-                kept += "keeps its configuration" in said
+                self.assertTrue(status == 0 or words[0] == "cp", said)
+                noticed += ("keeps its configuration" if words[0] == "cp" else "were mirrored again") in said
                 if other.action is not None:
                     break
             self.assertIsNotNone(other.action)
-            self.assertGreater(kept, 0)
+            self.assertGreater(noticed, 0)
 
     def test_a_store_stays_readable_wherever_its_restore_is_killed(self):
         self.succeeds("config", "set", "/new", "key=new")
@@ -677,6 +655,92 @@ class live_applications(transfer_test):
         self.assertIn("the quota of /root/a/x stays", self.warnings("--servers", f"{self.servers}/root", "mv", "/a", "/b"))
         self.succeeds("mv", "/root/b", "/root/a")
         self.assertIn("the quota of /root/a/x stays", self.warnings("mv", "/root", "/other"))
+
+
+class every_turn(single_turn):
+    def act(self, frame):
+        self.action()
+
+
+class stores(transfer_test):
+    def publish(self, store, value="1"):
+        """Publishes a generation of several pieces."""
+        self.succeeds("config", "publish", store, data=f"key={value}\nfill={'x' * 600_000}\n".encode())
+
+    def pieces(self, store):
+        return [f"{store}/{name}" for name in self.succeeds("ls", store).split()]
+
+    def commands(self, source, top):
+        file = self.folder / "store.jsonl"
+        file.write_text(self.succeeds("export", source))
+        for verb in "cp", "import", "mirror", "mv":
+            self.succeeds("create", f"{top}{verb}")
+            store = f"{top}{verb}{source}"
+            yield store, ["import", str(file), "--under", f"{top}{verb}"] if verb == "import" else [verb, source, store]
+
+    def test_a_new_store_is_empty_or_whole_before_every_request(self):
+        def look():
+            if self.here.exists(store):
+                tree = self.here.tree(store)
+                seen.add((bool(tree[store].data), len(tree) - 1))
+
+        self.publish("/source")
+        for store, words in self.commands("/source", "/"):
+            seen = set()
+            self.assertEqual(self.interrupted(None, *words, other=every_turn(look, lambda frame: True))[0], 0)
+            self.assertEqual(seen, {(False, 0), (False, 1), (False, 2), (True, 2)}, words)
+
+    def test_a_killed_copy_of_a_read_only_store_is_completed(self):
+        for verb, again in ("cp", ["--keep"]), ("cp", ["--replace"]), ("mirror", []), ("mv", []):
+            for skip in range(4):
+                source = f"/{verb}{''.join(again)}{skip}"
+                self.succeeds("config", "set", source, "key=1")
+                self.succeeds("acl", "set", "-r", source, "world:anyone:cdr" if verb == "mv" else "world:anyone:r")
+                wanted = subtree(self.here.tree(), source)
+                self.interrupted(fault(skip, True, True, True), verb, source, f"{source}-copy")
+                status, said = self.interrupted(None, verb, source, f"{source}-copy", *again)
+                self.assertEqual(status, 0, (source, said))
+                self.assertEqual(subtree(self.here.tree(), f"{source}-copy"), wanted, source)
+
+    def test_a_damaged_store_is_left_out_and_the_rest_is_copied(self):
+        self.publish("/app/store")
+        self.here.write({"/app/z": znode(b"plain")})
+        self.here.succeed([set_data(self.pieces("/app/store")[1], "corrupt")])
+        for copy, words in self.commands("/app", "/"):
+            for options in ["--dry-run"], []:
+                self.fails(1, "the source's configuration is damaged", *words, *options)
+            self.assertEqual(self.succeeds("ls", copy), "z\n")
+        self.assertEqual(len(self.pieces("/app/store")), 2)
+
+    def test_a_mirror_does_not_pass_damage_on(self):
+        for number, (old, damage) in enumerate(((False, "set"), (False, "delete"), (False, "delete all"), (True, "set"))):
+            with self.subTest(old=old, damage=damage):
+                source, copy = f"/source{number}", f"/copy{number}"
+                self.publish(f"{source}/store")
+                pieces = self.pieces(f"{source}/store")
+                if old:
+                    self.publish(f"{source}/store", "2")
+                self.succeeds("mirror", source, copy)
+                before = self.here.tree(copy)
+                self.here.succeed({"set": [set_data(pieces[0], "corrupt")], "delete": [delete(pieces[0])],
+                                   "delete all": [delete(one) for one in pieces]}[damage])
+                self.fails(1, "the source's configuration is damaged", "mirror", source, copy)
+                self.assertEqual(self.here.tree(copy), before)
+                self.warnings("mirror", copy, source)
+                self.assertEqual(self.succeeds("config", "get", f"{source}/store", "key", "--generation", "1"), "1")
+
+    def test_an_index_without_pieces_is_not_written(self):
+        self.publish("/source")
+        self.here.succeed([delete(one) for one in self.pieces("/source")])
+        self.fails(1, "the source's configuration is damaged", "cp", "/source", "/copy")
+        self.assertEqual(self.succeeds("get", "/copy"), "")
+
+    def test_a_mirror_gives_up_on_a_recipe_that_changes_during_every_attempt(self):
+        self.succeeds("config", "set", "/app/store", "key=0")
+        values = itertools.count(1)
+        other = every_turn(lambda: self.succeeds("config", "set", "/app/store", f"key={next(values)}"), read_of("/app/store"))
+        status, said = self.interrupted(None, "mirror", "/app", "/copy", other=other)
+        self.assertEqual((status, "the configuration store /app/store changed" in said), (1, True), said)
 
 
 class output_files(transfer_test):

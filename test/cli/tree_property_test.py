@@ -306,7 +306,7 @@ class chains(unittest.TestCase):
                                     "into a root", "kill", "lost reply", "lost request", "truncated"])
 
     def test_nothing_is_lost_beside_an_application(self):
-        self.play(live_scenario, SEEDS, ["mv 0", "mv 1", "cp 0", "follow 0", "set", "recreate", "wipe"])
+        self.play(live_scenario, SEEDS, ["mv 0", "mv 1", "cp 0", "mirror 0", "set", "recreate", "wipe"])
 
     @unittest.skipUnless(apache.WANTED and apache.INSTALLED, "only with scripts/test --apache")
     def test_nothing_is_lost_on_apache(self):

@@ -263,7 +263,6 @@ class mirroring(trees_test):
         self.make("/a")
         self.ephemeral("/a/mine")
         self.fails(1, "1 znodes of TARGET would be deleted; use --allow-empty", "mirror", "/a", target)
-        self.fails(1, "--allow-empty", "mirror", "/a", target, "--follow")
         self.assertEqual(list(self.nodes("/b", at=self.other)), ["", "/c"])
         self.assertEqual(self.succeeds("mirror", "/a", target, "--allow-empty"), "created 0 nodes, removed 1\n")
 
@@ -273,102 +272,12 @@ class mirroring(trees_test):
         self.assertEqual(self.succeeds("mirror", "/", f"{self.other}/", "--allow-root"), "created 2 nodes, removed 1\n")
         self.assertEqual(self.nodes("/", at=self.other), self.nodes("/"))
 
-    def follow(self, *words):
-        follower = self.start(TOOL, "mirror", *words, "--follow", env=self.env)
-        wait_until(follower.out, "the first comparison")
-        return follower
-
-    def wait_for_equality(self, source="/a", target="/b"):
-        def equal():
-            # The target's counters may be higher than the source's.
-            found, wanted = (re.sub(r',"next_sequence":\d+', "", self.zkr("export", path, env={"ZKR_SERVERS": at}).stdout.decode())
-                             for path, at in ((target, self.other), (source, self.servers)))
-            return found.replace(f'"{target}', f'"{source}') == wanted
-        wait_until(equal, "both to be equal")
-
-    def wait_until_idle(self, follower):
-        """The target can be equal before the pass has ended."""
-        self.make("/a/last")
-        wait_until(lambda: "+ /b/last\n" in follower.out(), "the end of the pass")
-
-    def test_follows(self):
-        self.make("/a", "/a/b", "/a/c", data="x")
-        follower = self.follow("/a", f"{self.other}/b")
-        self.assertEqual(follower.out(), "created 3 nodes\n")
-        self.succeeds("set", "/a/b", "y")
-        wait_until(lambda: follower.out().endswith("~ /b/b\n"), "the data")
-        self.succeeds("create", "/a/c/d", "z")
-        wait_until(lambda: follower.out().endswith("+ /b/c/d\n"), "the new node")
-        self.succeeds("rm", "-r", "/a/c")
-        wait_until(lambda: "- /b/c\n" in follower.out(), "the end of a node")
-        self.ephemeral("/a/mine")
-        self.succeeds("rm", "/a/b")  # SOURCE may come to have none
-        wait_until(lambda: "- /b/b\n" in follower.out(), "the end of the last")
-        self.assertEqual(list(self.nodes("/b", at=self.other)), [""])
-        follower.send(signal.SIGTERM)
-        self.assertEqual((follower.wait(), follower.err()), (0, ""))
-
-    def test_is_equal_again_after_outages(self):
-        self.make("/a", "/a/b", "/a/c", data="x")
-        follower = self.follow("/a", f"{self.other}/b")
-        self.other_server.send(signal.SIGKILL)
-        self.other_server.wait()
-        self.succeeds("set", "/a/b", "y")
-        self.second_server(port=self.other.split(":")[1])  # has forgotten everything
-        self.wait_for_equality()
-        self.succeeds("rm", "/a/c")
-        self.wait_for_equality()
-        self.wait_until_idle(follower)
-        follower.send(signal.SIGINT)
-        self.assertEqual(follower.wait(), 0)
-
-    def test_target_outlives_source(self):
-        self.make("/a", "/a/b", data="x")
-        follower = self.follow("/a", f"{self.other}/b")
-        session = connection(self.servers)
-        self.assertEqual([code for code, _ in session.call_all([(2, string(path) + b"\xff" * 4) for path in ("/a/b", "/a")])], [0, 0])
-        wait_until(lambda: "TARGET was left unchanged" in follower.err(), "the loss to be told")
-        self.assertIn("", self.nodes("/b", at=self.other))
-        self.make("/a", "/a/new")
-        self.wait_for_equality()
-        self.wait_until_idle(follower)
-        follower.send(signal.SIGTERM)
-        self.assertEqual(follower.wait(), 0)
-
-    def test_a_follower_that_cannot_write_does_not_end_with_success(self):
-        self.make("/a", "/a/b")
-        follower = self.follow("/a", f"{self.other}/b")
-        self.succeeds("--servers", self.other, "acl", "set", "/b/b", "world:anyone:r")
-        self.succeeds("set", "/a/b", "y")
-        wait_until(lambda: "retrying" in follower.err(), "the failure")
-        follower.send(signal.SIGTERM)
-        self.assertEqual(follower.wait(), 1)
-        self.assertIn("interrupted before TARGET was complete", follower.err())
-
-    def test_a_suspension_lasts_until_the_data_returns(self):
-        server, source = self.second_server("--data", self.folder / "whole")
-        self.make("/a", "/a/old", at=source)
-        shutil.copytree(self.folder / "whole", self.folder / "backup")
-        self.make("/a/precious", at=source)
-        follower = self.follow(f"{source}/a", f"{self.other}/b")
-
-        def restart(name):
-            """Starts the source on another directory, with zxids that are high enough for its clients."""
-            outages = follower.err().count("disconnected from SOURCE")
-            server.send(signal.SIGKILL)
-            server.wait()
-            wait_until(lambda: follower.err().count("disconnected from SOURCE") > outages, "the report of the outage")
-            started, _ = self.second_server("--data", self.folder / name, port=source.split(":")[1])
-            self.make(*(f"/{name}{i}" for i in range(100 * (outages + 1))), at=source)
-            return started
-
-        server = restart("backup")
-        wait_until(lambda: "suspended" in follower.err(), "the suspension", limit=60)
-        self.make("/a/unaware", at=source)
-        server = restart("whole")
-        self.make("/a/new", at=source)
-        wait_until(lambda: "+ /b/new\n" in follower.out(), "the mirror to resume", limit=60)
-        self.assertNotRegex(follower.out(), "precious|unaware")
+    def test_follow_fails_and_names_the_loop_that_replaces_it(self):
+        self.make("/a")
+        self.fails(2, "while sleep 5; do zkr mirror SOURCE TARGET; done", "mirror", "/a", "/b", "--follow")
+        defaults = self.folder / "defaults"
+        defaults.write_text("[mirror]\nfollow = true\n")
+        self.fails(2, "repeat single passes", "--config", str(defaults), "mirror", "/a", "/b")
 
 
 class searching(trees_test):

@@ -81,11 +81,6 @@ class variables_test(tool_test):
             self.fails(2, f"ZKR_{name}: must be ", "ls", "/", env={f"ZKR_{name}": "/wrong"})
         self.fails(2, "ZKR_MAX_IN_FLIGHT: ", "ls", "/", env={"ZKR_MAX_IN_FLIGHT": "0"})
 
-    def test_a_removed_option_is_an_error(self):
-        says = ": this option no longer exists; remove it"
-        self.fails(2, "ZKR_FOLLOWER_TIMEOUT" + says, "ls", "/", env={"ZKR_FOLLOWER_TIMEOUT": "10s"})
-        self.fails(2, "follower_timeout" + says, "--servers", "zk://127.0.0.1:1?follower_timeout=10s", "ls", "/")
-
     def test_a_directory_of_certificates_turns_tls_on(self):
         env = {"ZKR_TLS_CA_FOLDER": str(self.folder), "ZKR_AUTH": "digest:ann:secret"}
         run = self.zkr("--timeout", "1s", "whoami", env=env)

@@ -42,8 +42,8 @@ MAY_INCLUDE["bench"] = {layer: "" for layer in [*EVERYTHING, "bench"]}
 # The only private headers that a recipe may include from another layer: utilities that need only the public client.
 RECIPE_UTILITIES = {"core/ascii.hpp", "core/atomic_file.hpp", "core/base64.hpp", "core/descriptor.hpp", "core/duration_text.hpp",
                     "core/either_stop.hpp", "core/fork.hpp", "core/per_process.hpp", "core/files/session_file.hpp",
-                    "kit/acl_inheritance.hpp", "kit/size_estimate.hpp",
-                    "client/calls/classify.hpp", "client/compound.hpp", "client/deadline.hpp",
+                    "core/hash/sha1.hpp", "kit/acl_inheritance.hpp", "kit/size_estimate.hpp",
+                    "client/backoff.hpp", "client/calls/classify.hpp", "client/compound.hpp", "client/deadline.hpp",
                     "client/retried_read.hpp", "client/session/uuid_layout.hpp"}
 
 # The subdirectories of a layer, and which of their siblings each may include. "" is the layer's own directory.
@@ -105,6 +105,7 @@ PUBLIC_HEADERS = {
     "language_check.hpp": "core",
     "lent.hpp": "core",
     "lifetime.hpp": "core",
+    "move_assign.hpp": "core",
     "log_level.hpp": "core",
     "maybe.hpp": "core",
     "path.hpp": "core",

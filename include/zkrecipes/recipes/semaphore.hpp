@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "zkrecipes/client.hpp"
+#include "zkrecipes/move_assign.hpp"
 #include "zkrecipes/recipes/held_lock.hpp"
 
 namespace zkr {
@@ -46,14 +47,7 @@ class [[nodiscard]] permit : public grant {
   /// Takes over another permit and leaves it empty.
   permit(permit&&) noexcept = default;
   /// Releases this permit as the destructor does, and takes over the other one.
-  permit& operator=(permit&& other) noexcept {
-    if (this != &other) {
-      const permit former(std::move(*this));
-      count_ = other.count_;
-      grant::operator=(std::move(other));
-    }
-    return *this;
-  }
+  permit& operator=(permit&& other) noexcept { return detail::move_assign<grant>(*this, other, &permit::count_); }
   /// Wraps the state of a grant. The library calls this constructor; applications do not need it.
   explicit permit(std::shared_ptr<detail::grant_state> state, std::int32_t count = 1) noexcept
       : grant(std::move(state)), count_(count) {}

@@ -15,6 +15,7 @@
 
 #include "zkrecipes/client.hpp"
 #include "zkrecipes/grant.hpp"
+#include "zkrecipes/move_assign.hpp"
 #include "zkrecipes/recipes/work_outcome.hpp"
 
 namespace zkr {
@@ -72,12 +73,7 @@ class [[nodiscard]] claimed_task : public grant {
   claimed_task(claimed_task&&) noexcept = default;
   /// Releases this task as the destructor does, and takes over the other one.
   claimed_task& operator=(claimed_task&& other) noexcept {
-    if (this != &other) {
-      const claimed_task former(std::move(*this));
-      link_ = std::move(other.link_);
-      grant::operator=(std::move(other));
-    }
-    return *this;
+    return detail::move_assign<grant>(*this, other, &claimed_task::link_);
   }
   /// Wraps a claim. The library calls this constructor; applications do not need it.
   claimed_task(grant&& given, std::shared_ptr<recipes::tasks::claim_link> link) noexcept;

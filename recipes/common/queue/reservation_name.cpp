@@ -1,15 +1,17 @@
 #include "recipes/common/queue/reservation_name.hpp"
 
-#include <algorithm>
+#include <fmt/format.h>
 
-#include "core/base64.hpp"
+#include "core/ascii.hpp"
+#include "core/hash/sha1.hpp"
 #include "recipes/common/integer_in.hpp"
 #include "recipes/common/queue/lock_markers.hpp"
-#include "zkrecipes/acl.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::recipes {
 namespace {
+
+using zkr::detail::take_until;
 
 constexpr std::size_t label_at = std::string_view("_c_00000000-0000-0000-0000-000000000000-").size();
 constexpr std::string_view reservation_word = "for-";
@@ -20,22 +22,15 @@ std::string_view after_uuid(std::string_view name) {
   return name.starts_with("_c_") && name.size() > label_at ? name.substr(label_at) : std::string_view();
 }
 
-/// Removes the text up to the next hyphen, and returns it.
-std::string_view take_field(std::string_view& rest) {
-  const auto field = rest.substr(0, rest.find('-'));
-  rest.remove_prefix(std::min(field.size() + 1, rest.size()));
-  return field;
-}
-
 }  // namespace
 
 std::optional<reservation_name> reservation_name::parse(std::string_view name) {
   auto rest = after_uuid(name);
   if (!rest.starts_with(reservation_word)) return std::nullopt;
   rest.remove_prefix(reservation_word.size());
-  const auto key = take_field(rest);
-  const auto token = integer_in<std::int64_t>(take_field(rest), 1);
-  const auto limit = take_field(rest);
+  const auto key = take_until(rest, '-');
+  const auto token = integer_in<std::int64_t>(take_until(rest, '-'), 1);
+  const auto limit = take_until(rest, '-');
   const auto seconds = integer_in<std::int64_t>(limit, 1, longest_idle_limit.count());
   if (key.size() != 2 * reservation_key_bytes || !token || (!seconds && limit != no_idle_limit)) return std::nullopt;
   if (!rest.starts_with(mutex_marker) || !parse_sequence(name, mutex_marker)) return std::nullopt;
@@ -50,14 +45,9 @@ std::string reservation_name::label() const {
 }
 
 std::string reservation_key(std::string_view id) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  const auto digest = digest_id(id);  // It ends with the SHA-1 of its whole argument.
-  const auto sha1 = zkr::detail::from_base64(digest.substr(digest.rfind(':') + 1)).value_or("");
   std::string key;
-  for (const char one : sha1.substr(0, reservation_key_bytes)) {
-    const std::size_t byte = static_cast<unsigned char>(one);
-    key += digits[byte / digits.size()];
-    key += digits[byte % digits.size()];
+  for (const char one : zkr::detail::sha1(id).substr(0, reservation_key_bytes)) {
+    key += fmt::format("{:02x}", static_cast<unsigned char>(one));
   }
   return key;
 }

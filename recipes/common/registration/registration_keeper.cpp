@@ -7,6 +7,7 @@
 
 #include "recipes/common/integer_in.hpp"
 #include "recipes/common/per_client.hpp"
+#include "zkrecipes/move_assign.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
@@ -246,10 +247,7 @@ registration::registration(std::shared_ptr<registration_keeper> keeper) noexcept
 registration::registration(registration&&) noexcept = default;
 
 registration& registration::operator=(registration&& other) noexcept {
-  if (this == &other) return *this;
-  const registration former(std::move(*this));
-  keeper_ = std::move(other.keeper_);
-  return *this;
+  return detail::move_assign(*this, other, &registration::keeper_);
 }
 
 registration::~registration() {

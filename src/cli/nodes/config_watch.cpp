@@ -6,6 +6,7 @@
 #include "cli/common/follow.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
+#include "recipes/config_store/config_index.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -31,7 +32,11 @@ class config_printer {
     if (is_new && problem == errc::no_node) {
       print_message("config: there is no configuration at {}; waiting for one", printable(now.problem->path()));
     }
-    if (problem == errc::no_auth || problem == errc::data_inconsistency) return complain(*now.problem);
+    if (problem == errc::no_auth) return complain(*now.problem);
+    if (is_new && problem == errc::data_inconsistency) {
+      if (shown_ == 0 && now.problem->detail() == recipes::not_a_config_store) return complain(*now.problem);
+      print_message("{}; waiting for an intact configuration", printable(now.problem->message()));
+    }
     const bool old = now.state != freshness::fresh && now.from == config_view::source::servers;
     if (old != std::exchange(old_, old)) {
       print_message("{}", old ? "disconnected from the servers; changes will be shown after reconnecting"

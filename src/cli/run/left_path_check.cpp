@@ -7,6 +7,7 @@
 #include "cli/common/text.hpp"
 #include "kit/left_paths.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/sequence.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -14,11 +15,16 @@ namespace {
 /// An application's own znode usually has data, and an older one has lost children.
 bool looks_new(const stat_t& stat) { return stat.data_length == 0 && stat.cversion == stat.num_children; }
 
+bool is_first_contender(std::string_view path) {
+  return path.size() > detail::sequence_width &&
+         recipes::parse_sequence(path.substr(path.size() - detail::sequence_width), "") == 0;
+}
+
 }  // namespace
 
 std::string check_for_left_paths(operations on, const holder_settings& own, const grant& granted,
                                  const call_options& wait) {
-  if (!own.acquisition.checks_left_paths || !granted.path().ends_with("0000000000")) return {};
+  if (!own.acquisition.checks_left_paths || !is_first_contender(granted.path())) return {};
   auto stat = on.exists(own.path, {}, wait);
   // The changing name may be in the middle, as in /orders/17/lock.
   for (std::string_view path = own.path; path.size() > 1 && stat && looks_new(*stat); path = parent_path(path)) {

@@ -59,16 +59,13 @@ constexpr const char* mirror_footer =
 that SOURCE does not have. It ignores the server's /zookeeper, and neither copies nor deletes ephemeral znodes.
 It keeps the ancestors of an ephemeral znode in TARGET, and fails if it would have to overwrite such a znode.
 
-With --follow, the command keeps all data of SOURCE in memory and applies each change to TARGET as it sees it.
-After an outage it compares both subtrees again, which also undoes changes that other clients made to TARGET.
-If SOURCE was wiped or restored during the outage, the command reports that and stops writing to TARGET.
-ZooKeeper has no watch for ACLs, so a changed ACL is copied with the next change to its znode. A sequence counter
-can lag behind too. If the command finds a znode that it may not read, it reports that and waits until it may.
-Before clients switch to TARGET, stop them and run the command once more without --follow.
+If a work queue, a configuration store or a partition group changes while the command reads it, the command mirrors
+that recipe again, and fails after 5 such attempts. If any other znode changes, it prints a warning.
+To keep a standby up to date, run the command in a loop. Before clients switch to TARGET, stop them and run it once more.
 
 Examples:
   zkr mirror /app zk1.new,zk2.new/app --dry-run
-  zkr mirror /app zk1.new,zk2.new/app --follow)";
+  while sleep 5; do zkr mirror /app zk1.new,zk2.new/app; done)";
 
 struct end_arguments {
   location source;
@@ -146,19 +143,15 @@ void add_move(CLI::App& app, command_line& line) {
 
 void add_mirror(CLI::App& app, command_line& line) {
   const auto given = std::make_shared<mirror_request>();
-  auto& command = add_two_ended(app, line, "mirror", "Make one subtree identical to another, once or continuously",
-                                mirror_footer, [given](tree_ends& ends) { return mirror_tree(ends, *given); });
-  auto* follow =
-      command.add_flag("--follow", given->follow, "Keep applying the changes of SOURCE to TARGET, until interrupted");
+  auto& command = add_two_ended(app, line, "mirror", "Make one subtree identical to another", mirror_footer,
+                                [given](tree_ends& ends) { return mirror_tree(ends, *given); });
   command.add_flag(
       "--allow-root", given->allow_root,
       "Allow the root of an ensemble or of a chroot as TARGET, and delete all znodes\nthere that SOURCE lacks");
   command.add_flag("--allow-empty", given->allow_empty,
-                   "Allow deleting all descendants of TARGET if SOURCE has no children at the start");
-  command
-      .add_flag("-n,--dry-run", given->dry_run,
-                "Print the changes without making them (+ create, ~ overwrite, - delete)")
-      ->excludes(follow);
+                   "Allow deleting all descendants of TARGET if SOURCE has no children");
+  command.add_flag("-n,--dry-run", given->dry_run,
+                   "Print the changes without making them (+ create, ~ overwrite, - delete)");
   add_counter_option(command, given->counters);
 }
 

@@ -14,7 +14,6 @@ struct mirror_request {
   bool dry_run = false;
   bool allow_empty = false;
   bool allow_root = false;
-  bool follow = false;
 };
 int mirror_tree(tree_ends& ends, const mirror_request& asked);
 

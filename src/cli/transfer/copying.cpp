@@ -121,19 +121,21 @@ std::optional<int> make_nodes(importer& work, const copy_wishes& how, const copy
   if (checked) checked = check_queue_merges(work);
   if (checked) checked = check_store_overwrites(work);
   if (checked) checked = check_open_znodes(work);
+  if (checked) checked = work.verify_stores();
   if (checked) checked = check_counters_and_tokens(work, how.counters);
   if (!checked) return stop_before_writing(purpose.verb, checked.error(), shown);
   if (how.dry_run) {
     shown.end();
     const auto plan = work.plan();
-    return print_raw(fmt::format("{}would create {} nodes, set {}\n", plan.lines, plan.created, plan.set));
+    const int printed = print_raw(fmt::format("{}would create {} nodes, set {}\n", plan.lines, plan.created, plan.set));
+    const auto whole = work.stores().check(purpose.verb);
+    return whole ? printed : complain(whole.error());
   }
-  const auto written = work.write();
+  auto written = work.write();
   shown.end();
-  if (written) {
-    warn_about_types(work);
-    return std::nullopt;
-  }
+  if (written) warn_about_types(work);
+  if (written) written = work.stores().check(purpose.verb);
+  if (written) return std::nullopt;
   // After --replace, a second run with --keep would leave the remaining znodes as they were.
   const std::string_view option = how.existing() == existing_nodes::refused ? purpose.again : "";
   return complain(written.error(), fmt::format("{}{} of {}; {}", unknown_outcomes(work.unknown_writes()), work.done(),

@@ -41,9 +41,7 @@ std::string load_helper_key() {
   return fresh;
 }
 
-acl_entry helper_entry(const std::string& credentials) {
-  return {perms::create | perms::remove | perms::read | perms::admin, "digest", digest_id(credentials)};
-}
+acl_entry helper_entry(const std::string& credentials) { return {perms::all, "digest", digest_id(credentials)}; }
 
 }  // namespace
 
@@ -67,7 +65,9 @@ result<void> helper_login::authenticate() {
 }
 
 bool helper_login::is_temporary(const acl_entry& one) const {
-  return one == entry_ || (one.scheme == "digest" && one.id.starts_with(helper_user));
+  // The entry of release 0.7.0 lacks WRITE.
+  return acl_entry{one.perms | perms::write, one.scheme, one.id} == entry_ ||
+         (one.scheme == "digest" && one.id.starts_with(helper_user));
 }
 
 std::string helper_login::to_continue() const { return is_generated_ ? "ZKR_AUTH=digest:" + credentials_ : ""; }

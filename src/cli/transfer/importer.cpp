@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <numeric>
+#include <set>
 #include <utility>
 
 #include "cli/bulk/request_window.hpp"
@@ -16,7 +17,6 @@
 #include "client/core/access.hpp"
 #include "client/null_data.hpp"
 #include "kit/acl_inheritance.hpp"
-#include "recipes/config_store/config_index.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/tree.hpp"
 
@@ -27,6 +27,10 @@ namespace {
 constexpr std::size_t usual_bytes = 1'000'000;
 
 std::size_t data_bytes(const exported_node& node) { return node.data ? node.data->size() : 0; }
+
+bool is_unwritten_index(const node_source::entry& source, const stat_t& there) {
+  return source.has_pieces && source.has_data && there.data_length == 0 && there.version == 0;
+}
 
 error ephemeral_target(std::string_view verb, const std::string& path) {
   return error(errc::node_exists, verb, path, "the target znode is ephemeral and cannot be overwritten");
@@ -76,7 +80,8 @@ result<void> importer::note_existing(std::size_t which, const stat_t& stat) {
   if (entry(which).has_data && !entry(which).has_descendants && is_bare_parent(stat)) bare_parents_.push_back(which);
   if (may_be_config_index(stat)) possible_stores_.push_back(which);
   counters_[which] = next_sequence_number(stat);
-  states_[which] = state::exists;
+  const bool is_unfinished = there_ == existing_nodes::kept && is_unwritten_index(entry(which), stat);
+  states_[which] = is_unfinished ? state::empty_index : state::exists;
   return {};
 }
 
@@ -119,7 +124,9 @@ result<void> importer::look_at(const std::vector<tree_node>& there) {
 result<void> importer::compare(bool for_move) {
   std::vector<std::size_t> both;
   std::vector<tree_node> nodes;
+  std::set<std::size_t> unwritten;
   for (const auto& [which, stat] : found_) {
+    if (for_move && is_unwritten_index(entry(which), stat)) unwritten.insert(which);
     if (stat.ephemeral_owner != 0) return ephemeral_target(verb_, entry(which).path);
     both.push_back(which);
     nodes.push_back({.path = entry(which).path, .data = {}, .stat = stat});
@@ -146,8 +153,10 @@ result<void> importer::compare(bool for_move) {
       counters_[both[i]] = 0;
     } else if (!wanted) {
       states_[both[i]] = state::same;
-    } else if (wanted->data == is->data && (wanted->acl == is->acl || has_temporary_acl(is->acl, wanted->acl))) {
-      states_[both[i]] = state::same;
+    } else if ((wanted->data == is->data ||
+                (unwritten.contains(both[i]) && is_config_index(wanted->data.value_or("")))) &&
+               (wanted->acl == is->acl || has_temporary_acl(is->acl, wanted->acl))) {
+      states_[both[i]] = wanted->data == is->data ? state::same : state::empty_index;
       if (wanted->acl != is->acl) deferred_acls_.push_back(both[i]);
     }
   }
@@ -220,8 +229,28 @@ std::string importer::first_in_the_way() const {
 
 bool importer::is_to_be_written(std::size_t which) const {
   const state now = states_[which];
-  return now == state::missing || now == state::empty_root ||
+  return now == state::missing || now == state::empty_root || now == state::empty_index ||
          (now == state::exists && there_ == existing_nodes::replaced);
+}
+
+result<void> importer::verify_stores(const std::vector<std::string>& removed) {
+  store_copy::changed_stores changed;
+  for (std::size_t i = 0; i < states_.size(); ++i) {
+    if (!is_to_be_written(i)) continue;
+    if (entry(i).has_pieces) changed.try_emplace(i);
+    if (entry(i).parent == node_source::no_parent || !entry(entry(i).parent).has_pieces) continue;
+    auto& overwritten = changed[entry(i).parent];
+    if (is_in_the_way(i)) overwritten.insert(entry(i).path);
+  }
+  for (const std::string& path : removed) {
+    const auto index = is_config_piece(node_name(path)) ? from_.find(parent_path(path)) : std::nullopt;
+    if (index) changed.try_emplace(*index);
+  }
+  if (auto verified = stores_.verify(from_, changed); !verified) return verified;
+  for (std::size_t i = 0; i < states_.size(); ++i) {
+    if (stores_.leaves_out(entry(i).path)) states_[i] = state::left_out;
+  }
+  return {};
 }
 
 std::vector<counter_goal> importer::counter_goals() const {
@@ -233,7 +262,7 @@ std::vector<counter_goal> importer::counter_goals() const {
   std::vector<counter_goal> goals;
   for (std::size_t i = 0; i < states_.size(); ++i) {
     const bool is_quota = to_.chroot.empty() && is_at_or_below(entry(i).path, "/zookeeper");
-    if (entry(i).next_sequence > counters_[i] && !is_quota) {
+    if (entry(i).next_sequence > counters_[i] && !is_quota && states_[i] != state::left_out) {
       goals.push_back({entry(i).path, entry(i).next_sequence, expected[i]});
     }
   }
@@ -257,7 +286,7 @@ importer::plan_text importer::plan() const {
 
 // ---- writing --------------------------------------------------------------------------------------------------------
 
-result<void> importer::write(further_passes later) {
+result<void> importer::write() {
   if (recreated_) recreate_leaves(*recreated_);
   signal_source signals(activity::changing);
   std::vector<std::size_t> wanted;
@@ -270,7 +299,7 @@ result<void> importer::write(further_passes later) {
     if (signals.read()) window_.fail(error(errc::cancelled, verb_, {}, "interrupted by a signal"));
     if (window_.ok()) write_entry(i);
   }
-  if (window_.finish()) replace_indexes(later);
+  if (window_.finish()) write_indexes();
   if (window_.finish() && carries_counters_) {
     if (auto raised = raise_counters(with_, counter_goals(), shown_); !raised) window_.fail(std::move(raised).error());
   }
@@ -298,7 +327,7 @@ void importer::recreate_leaves(const std::vector<existing_leaf>& leaves) {
 }
 
 void importer::write_entry(std::size_t which) {
-  if (states_[which] == state::same) return;
+  if (states_[which] == state::same || states_[which] == state::left_out) return;
   if (!is_to_be_written(which)) return keep(which);
   auto node = from_.read(which);
   if (!node && node.error().code() == errc::no_node) {
@@ -309,14 +338,16 @@ void importer::write_entry(std::size_t which) {
   if (!node) return window_.fail(node.error());
   const std::size_t bytes = data_bytes(*node);
   if (bytes > usual_bytes ? !window_.finish() : !window_.admit()) return;
-  if (std::ranges::binary_search(possible_stores_, which) && states_[which] == state::exists && node->data &&
-      is_config_index(*node->data)) {
-    new_indexes_.emplace_back(which, *std::move(node));
+  if (states_[which] == state::empty_index && there_ == existing_nodes::kept) defer_acl_if_temporary(which);
+  if (stores_.hold(which, *node)) {
+    node->data = "";
+    if (is_missing(which)) create(which, *std::move(node));
   } else if (states_[which] == state::exists) {
     replace(which, *std::move(node));
+  } else if (states_[which] == state::empty_index) {
+    ++kept_;  // The source's znode is no index after all.
   } else if (states_[which] == state::empty_root) {
-    detail::async_set_nullable(with_, "/", std::move(node->data), root_version_,
-                               sending<stat_t>({which, effect::data_set, bytes}));
+    fill(which, *std::move(node));
   } else {
     create(which, *std::move(node));
   }
@@ -326,8 +357,8 @@ void importer::write_entry(std::size_t which) {
 
 bool importer::needs_temporary_acl(std::size_t which, const acl_list& list) const {
   const acl_entry& helper = login_.entry();
-  constexpr std::int32_t needed = perms::create | perms::remove;
-  return entry(which).is_restricted() && std::none_of(list.begin(), list.end(), [&helper](const acl_entry& one) {
+  const std::int32_t needed = perms::create | perms::remove | entry(which).needed_perms();
+  return entry(which).is_restricted() && std::none_of(list.begin(), list.end(), [&](const acl_entry& one) {
            return one.scheme == helper.scheme && one.id == helper.id && (one.perms & needed) == needed;
          });
 }
@@ -364,33 +395,30 @@ void importer::replace(std::size_t which, exported_node node) {
   }
 }
 
-result<void> importer::check_pieces_arrived(const exported_node& index) {
-  const auto parsed = recipes::parse_index(index.data.value_or(""));
-  if (!parsed) return {};
-  for (const auto& piece : recipes::part_paths(index.path, parsed->entries.front())) {
-    if (const auto listed = from_.find(piece); listed && states_[*listed] != state::unknown) continue;
-    const auto found = with_.exists(piece);
-    if (code_of(found) == errc::no_node) {
-      return error(errc::invalid_state, verb_, index.path,
-                   "the source's store has changed during the copy or is damaged, so the target's store keeps its "
-                   "configuration");
-    }
-    if (!found) return found.error();
-  }
-  return {};
+/// Writes the data of a znode that was empty, unless another client has written to it since.
+void importer::fill(std::size_t which, exported_node node) {
+  auto on_reply = sending<stat_t>({which, is_missing(which) ? effect::completed : effect::data_set, data_bytes(node)});
+  const std::int32_t version = states_[which] == state::empty_root ? root_version_ : 0;
+  detail::async_set_nullable(with_, entry(which).path, std::move(node.data), version, std::move(on_reply));
 }
 
-void importer::replace_indexes(further_passes later) {
-  for (auto& [which, node] : std::exchange(new_indexes_, {})) {
-    // Further passes bring the missing pieces. A mirror that insisted on them might never catch up with a busy publisher.
-    if (auto whole = later == further_passes::follow ? result<void>() : check_pieces_arrived(node); !whole)
-      return window_.fail(std::move(whole).error());
-    if (window_.admit()) replace(which, std::move(node));
+void importer::write_indexes() {
+  auto indexes = stores_.release(with_);
+  if (!indexes) return window_.fail(std::move(indexes).error());
+  for (auto& [which, node] : *indexes) {
+    if (!window_.admit()) return;
+    is_in_the_way(which) ? replace(which, std::move(node)) : fill(which, std::move(node));
   }
+  // The run that writes a rejected index needs its temporary ACL.
+  std::erase_if(deferred_acls_, [this](std::size_t which) { return stores_.rejected().contains(entry(which).path); });
 }
 
 void importer::keep(std::size_t which) {
   ++kept_;
+  defer_acl_if_temporary(which);
+}
+
+void importer::defer_acl_if_temporary(std::size_t which) {
   if (!entry(which).is_restricted()) return;
   const auto list = with_.get_acl(entry(which).path);
   if (!list && list.error().code() == errc::no_auth) return;
@@ -459,13 +487,7 @@ void importer::take_reply(const request& one, const result<void>& answer) {
   if (is_kept && one.then != effect::acl_set) ++kept_;
   if (!answer && !is_kept) {
     if (answer.error().outcome() == outcome::unknown) ++unknown_;
-    const bool too_long = one.bytes > usual_bytes && code == errc::connection_loss;
-    window_.fail(too_long
-                     ? error(errc::too_large, verb_, entry(one.which).path,
-                             fmt::format("the server closed the connection on a write of {} bytes; check the server's "
-                                         "jute.maxbuffer limit",
-                                         one.bytes))
-                     : answer.error());
+    window_.fail(answer.error());
   }
 }
 

@@ -14,14 +14,12 @@
 #include "cli/transfer/location.hpp"
 #include "cli/transfer/node_source.hpp"
 #include "cli/transfer/sequence_counters.hpp"
+#include "cli/transfer/store_copy.hpp"
 #include "cli/transfer/target_types.hpp"
 #include "zkrecipes/client.hpp"
 #include "zkrecipes/tree.hpp"
 
 namespace zkr::cli {
-
-/// Whether the changes that the source gets during a copy will be copied afterwards.
-enum class further_passes { none, follow };
 
 /// What happens to target znodes that already exist.
 enum class existing_nodes { refused, kept, replaced };
@@ -74,8 +72,13 @@ class importer {
   /// Returns the counters that creating the missing children may leave too low.
   [[nodiscard]] std::vector<counter_goal> counter_goals() const;
   void skip_counters() noexcept { carries_counters_ = false; }
-  /// Writes the znodes, raises their counters and applies the deferred ACLs. It stops at the first failure.
-  result<void> write(further_passes later = further_passes::none);
+  /// Leaves out the damaged stores among those that the copy changes. Call it before `plan` and `write`.
+  /// @param removed  the target znodes that the caller will delete.
+  result<void> verify_stores(const std::vector<std::string>& removed = {});
+  [[nodiscard]] const store_copy& stores() const noexcept { return stores_; }
+  /// Writes the znodes, raises their counters and applies the deferred ACLs. It stops at the first failure. A store that is
+  /// left out is no failure here, so check `stores` afterwards.
+  result<void> write();
   /// After `write`, returns a warning if the server may delete a znode that was overwritten, and otherwise "".
   [[nodiscard]] std::string type_warning() const;
 
@@ -96,8 +99,9 @@ class importer {
   [[nodiscard]] std::int64_t target_zxid() const;
 
  private:
-  enum class state : char { unknown, missing, exists, same, empty_root };
-  enum class effect { created, data_set, acl_set };
+  /// An interrupted run leaves an `empty_index`, which gets its data even if existing znodes are kept.
+  enum class state : char { unknown, missing, exists, same, empty_root, empty_index, left_out };
+  enum class effect { created, data_set, acl_set, completed };
   struct request {
     std::size_t which;
     effect then;
@@ -115,9 +119,10 @@ class importer {
   void write_entry(std::size_t which);
   void create(std::size_t which, exported_node node);
   void replace(std::size_t which, exported_node node);
-  [[nodiscard]] result<void> check_pieces_arrived(const exported_node& index);
-  void replace_indexes(further_passes later);
+  void fill(std::size_t which, exported_node node);
+  void write_indexes();
   void keep(std::size_t which);
+  void defer_acl_if_temporary(std::size_t which);
   void apply_deferred_acls();
   [[nodiscard]] bool may_reveal_login() const;
   template <typename T>
@@ -139,8 +144,7 @@ class importer {
   std::optional<std::vector<existing_leaf>> recreated_;  ///< Set by `require_persistent_leaves`.
   std::vector<std::size_t> bare_parents_;                ///< The znodes for `check_lock_parents`.
   std::vector<std::size_t> possible_stores_;             ///< In order.
-  /// An existing store gets its new index after all pieces, so that it stays readable during the copy and after a failure.
-  std::vector<std::pair<std::size_t, exported_node>> new_indexes_;
+  store_copy stores_;
   /// The znodes that were overwritten with data and get no children. Those that have never had children are not containers
   /// that the server would delete.
   node_tally used_leaves_;

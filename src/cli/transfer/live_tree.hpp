@@ -19,7 +19,11 @@ namespace zkr::cli {
 /// Lists a znode and its descendants, without the znodes that every server creates for itself. In a chroot, a znode named
 /// /zookeeper belongs to the user.
 /// @par Errors  no_auth: not all of it may be read. invalid_argument: the path is the server's /zookeeper/config.
-[[nodiscard]] result<std::vector<tree_node>> list_whole_tree(const tree_end& of, progress& shown);
+[[nodiscard]] result<std::vector<tree_node>> list_whole_tree(const tree_end& of, const std::string& path,
+                                                             progress& shown);
+[[nodiscard]] inline result<std::vector<tree_node>> list_whole_tree(const tree_end& of, progress& shown) {
+  return list_whole_tree(of, of.path, shown);
+}
 
 /// What `path` becomes where `from` becomes `to`: it is `from` or below it.
 [[nodiscard]] std::string moved_path(std::string_view path, std::string_view from, std::string_view to);
@@ -55,6 +59,8 @@ class live_tree final : public node_source {
   /// Returns the changes that `read` and `find_changes` have found. If `read` has returned every znode and found none, the
   /// subtree was in exactly that state at the moment between the listing and the first read.
   [[nodiscard]] const std::vector<change>& changes() const noexcept { return changes_; }
+  /// Drops the changes at and below a source path that has been copied again.
+  void forget_changes(std::string_view top);
   /// Compares every znode with the listing once more.
   [[nodiscard]] result<void> find_changes(progress& shown);
 

@@ -127,7 +127,7 @@ result<void> check_copies_remain(tree_ends& ends, const std::vector<seen_node>& 
     if (found || code_of(found) == errc::no_auth) return;  // no_auth: the znode exists
     if (code_of(found) != errc::no_node) return window.fail(found.error());
     window.fail(error(errc::no_node, to_move.verb, found.error().path(),
-                      "another client, such as zkr mirror --follow, deleted this copy from TARGET"));
+                      "another client, such as zkr mirror, deleted this copy from TARGET"));
   };
   for (std::size_t first = 0, end = 0; first < sources.size(); first = end) {
     transaction checks;

@@ -1,5 +1,6 @@
 #include "cli/transfer/node_source.hpp"
 
+#include "cli/status/config_status.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
@@ -16,6 +17,7 @@ std::size_t node_source::link_parents() {
       if (nearest.path == parent_path(one.path)) {
         one.parent = above.back();
         ++nearest.children;
+        if (is_config_piece(node_name(one.path))) nearest.has_pieces = true;
       }
     }
     above.push_back(i);

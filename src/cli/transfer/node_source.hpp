@@ -34,15 +34,18 @@ class node_source {
     std::int32_t public_perms = 0;  ///< The permissions that its ACL gives to world:anyone.
     bool has_data = false;
     bool has_descendants = false;
-    bool has_acl = true;  ///< See exported_node::has_acl.
+    bool has_pieces = false;  ///< A child is named like a piece of a configuration store.
+    bool has_acl = true;      ///< See exported_node::has_acl.
 
     /// Whether the znode has had children that are not copied, because they were deleted or are ephemeral.
     [[nodiscard]] bool has_gap() const noexcept { return next_sequence > children; }
-    /// Whether creating its descendants or raising its counter needs permissions that not every client has.
-    [[nodiscard]] bool is_restricted() const noexcept {
-      const std::int32_t needed = has_gap() ? perms::create | perms::remove : has_descendants ? perms::create : 0;
-      return (public_perms & needed) != needed;
+    /// Returns the permissions for creating its descendants, raising its counter, and writing the index of a store last.
+    [[nodiscard]] std::int32_t needed_perms() const noexcept {
+      const std::int32_t for_children = has_gap() ? perms::create | perms::remove : has_descendants ? perms::create : 0;
+      return has_pieces ? for_children | perms::read | perms::write : for_children;
     }
+    /// Whether not every client has these permissions.
+    [[nodiscard]] bool is_restricted() const noexcept { return (public_perms & needed_perms()) != needed_perms(); }
   };
 
   virtual ~node_source() = default;

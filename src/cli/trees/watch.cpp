@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <limits>
 #include <memory>
@@ -7,7 +8,6 @@
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/run/command_loop.hpp"
-#include "cli/trees/backoff.hpp"
 #include "cli/trees/tree_changes.hpp"
 #include "cli/trees/tree_commands.hpp"
 #include "zkrecipes/recipes/tree_cache.hpp"
@@ -64,7 +64,7 @@ class watch_loop final : public command_loop {
   tree_snapshot tree_;
   std::string complaint_;
   std::optional<node_event> next_;
-  backoff backoff_;
+  std::chrono::milliseconds pause_{};  ///< The last pause before a retry, or zero after a success.
   time_point retry_at_ = no_deadline;  ///< When the command runs again for `next_`, after it has failed.
 };
 
@@ -114,14 +114,14 @@ void watch_loop::run_next() {
 void watch_loop::on_command_end(const node_event& what, int status) {
   if (stopping_) return on_stop(0);
   if (status == 0) {
-    backoff_.reset();
+    pause_ = {};
   } else if (!asked_.retries || next_) {
     print_message("watch: the command exited with status {}", status);
   } else {
-    const auto pause = backoff_.next();
-    print_message("watch: the command exited with status {}; running it again in {}", status, format_duration(pause));
+    pause_ = std::clamp<std::chrono::milliseconds>(2 * pause_, std::chrono::seconds(1), std::chrono::seconds(10));
+    print_message("watch: the command exited with status {}; running it again in {}", status, format_duration(pause_));
     next_ = what;
-    retry_at_ = boot_clock::now() + pause;
+    retry_at_ = boot_clock::now() + pause_;
     return;
   }
   run_next();

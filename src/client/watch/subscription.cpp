@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "client/watch/subscription_state.hpp"
+#include "zkrecipes/move_assign.hpp"
 
 namespace zkr {
 namespace detail {
@@ -68,12 +69,8 @@ subscription::subscription(std::shared_ptr<detail::subscription_state> state) no
 subscription::subscription(subscription&&) noexcept = default;
 
 subscription& subscription::operator=(subscription&& other) noexcept {
-  if (this != &other) {
-    detail::mute(*this);
-    const subscription former(std::move(*this));
-    state_ = std::move(other.state_);
-  }
-  return *this;
+  if (this != &other) detail::mute(*this);
+  return detail::move_assign(*this, other, &subscription::state_);
 }
 
 subscription::~subscription() {

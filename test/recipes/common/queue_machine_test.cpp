@@ -846,12 +846,6 @@ TEST_F(LongQueue, no_mark_is_read_after_a_writer_which_may_have_downgraded) {
   EXPECT_EQ(all[0].fire("read", watch_event_type::removed).front(), "list /m");
 }
 
-TEST_F(LongQueue, no_mark_is_read_behind_a_foreign_contender_which_its_writer_may_have_ignored) {
-  join_as(5);
-  all[0].answer("list", names({"2f__lock__0000000001", name(2), name(3), name(4), name(5)}));
-  EXPECT_EQ(all[0].answer("read", errc::no_node), (lines{"list /m", "read " + path(4) + " watch", "warm"}));
-}
-
 TEST_F(LongQueue, reading_mark_lists_after_a_reconnect) {
   EXPECT_EQ(reading_mark().tell(reconnected{}), lines{"list /m"});
 }

@@ -83,6 +83,25 @@ TEST_F(ConfigFollower, loads_a_generation_once_its_parts_are_readable) {
   EXPECT_FALSE(follower->current()->problem);
 }
 
+TEST_F(ConfigFollower, loads_a_generation_once_its_missing_or_corrupt_piece_is_restored) {
+  for (const bool is_missing : {true, false}) {
+    problems.clear();
+    const std::string value = is_missing ? "1" : "2";
+    const auto index = publish(value, 1);
+    const std::string piece = world.nodes("/s/data-").at(0);
+    zk.async_remove(piece, any_version, {});
+    if (!is_missing) zk.async_create(piece, "corrupt", {}, {});
+    report(index);
+    world.run_for(35s);
+    EXPECT_EQ(problems.size(), 1U);
+    zk.async_remove(piece, any_version, {});
+    zk.async_create(piece, format_config({{"k", value}}), {}, {});
+    world.run_for(11s);
+    ASSERT_FALSE(follower->current()->problem);
+    EXPECT_EQ(follower->current()->content->at("k"), value);
+  }
+}
+
 TEST_F(ConfigFollower, becomes_fresh_if_it_reads_its_file_during_the_load) {
   const auto index = publish("1", 1);
   const auto file = ::testing::TempDir() + "zkr-follower-" + std::to_string(::getpid());

@@ -61,18 +61,6 @@ TEST(client_options_uri, names_hosts_chroot_and_options) {
   EXPECT_EQ(made->transport, client_transport::libzookeeper);
 }
 
-TEST(client_options_uri, a_removed_option_is_rejected_with_the_step_to_take) {
-  const auto in_uri = client_options::from_uri("zk://h?follower_timeout=10s");
-  ASSERT_FALSE(in_uri);
-  EXPECT_EQ(in_uri.error().detail(), "uri: follower_timeout: this option no longer exists; remove it");
-  ::setenv("REMOVED_FOLLOWER_TIMEOUT", "10s", 1);  // NOLINT(concurrency-mt-unsafe)
-  const auto in_variable = client_options::from_env("REMOVED_");
-  ::unsetenv("REMOVED_FOLLOWER_TIMEOUT");  // NOLINT(concurrency-mt-unsafe)
-  ASSERT_FALSE(in_variable);
-  EXPECT_EQ(in_variable.error().detail(),
-            "environment: REMOVED_FOLLOWER_TIMEOUT: this option no longer exists; remove it");
-}
-
 TEST(client_options_uri, what_is_not_named_has_its_default) {
   const auto made = client_options::from_uri("zk://h");
   ASSERT_TRUE(made);

@@ -15,6 +15,7 @@
 #include "cli/transfer/recipe_merges.hpp"
 #include "cli/transfer/source_checks.hpp"
 #include "cli/trees/config_guard.hpp"
+#include "zkrecipes/path.hpp"
 
 // `zkr mv`: a copy, a check that neither end has changed, and then the deletion of the source.
 namespace zkr::cli {

@@ -73,6 +73,9 @@ class transfer_test(trees_test):
         _, address = self.second_server()
         return address, self.client(address)
 
+    def contents(self, top):
+        return {path: (node.data, node.acl) for path, node in subtree(self.here.tree(top), top).items()}
+
     def warnings(self, *words, **more):
         """Runs a command that must succeed, and returns its standard error."""
         run = self.zkr(*words, **more)
@@ -563,7 +566,7 @@ class live_applications(transfer_test):
                 status, said = self.beside(lambda change=change: self.succeeds(*change), read_of("/app"), *words)
                 if verb == "mirror" and expected == 1:
                     self.assertEqual((status, "were mirrored again" in said), (0, True), said)
-                    self.assertEqual(list(self.data("/app").values()), list(self.data(words[2]).values()))
+                    self.assertEqual(self.contents("/app"), self.contents(words[2]))
                     continue
                 self.assertEqual(status, expected, said)
                 self.assertIn(says, said)
@@ -696,19 +699,20 @@ class stores(transfer_test):
                 source = f"/{verb}{''.join(again)}{skip}"
                 self.succeeds("config", "set", source, "key=1")
                 self.succeeds("acl", "set", "-r", source, "world:anyone:cdr" if verb == "mv" else "world:anyone:r")
-                wanted = subtree(self.here.tree(), source)
+                wanted = self.contents(source)
                 self.interrupted(fault(skip, True, True, True), verb, source, f"{source}-copy")
                 status, said = self.interrupted(None, verb, source, f"{source}-copy", *again)
                 self.assertEqual(status, 0, (source, said))
-                self.assertEqual(subtree(self.here.tree(), f"{source}-copy"), wanted, source)
+                self.assertEqual(self.contents(f"{source}-copy"), wanted, source)
 
     def test_a_damaged_store_is_left_out_and_the_rest_is_copied(self):
         self.publish("/app/store")
         self.here.write({"/app/z": znode(b"plain")})
         self.here.succeed([set_data(self.pieces("/app/store")[1], "corrupt")])
         for copy, words in self.commands("/app", "/"):
-            for options in ["--dry-run"], []:
-                self.fails(1, "the source's configuration is damaged", *words, *options)
+            planned = self.zkr(*words, "--dry-run")
+            self.assertEqual((planned.returncode, b"/store" in planned.stdout), (1, False), planned)
+            self.fails(1, "the source's configuration is damaged", *words)
             self.assertEqual(self.succeeds("ls", copy), "z\n")
         self.assertEqual(len(self.pieces("/app/store")), 2)
 

@@ -67,6 +67,9 @@ class mirror_pass {
   [[nodiscard]] std::string to_go_on() const;
 
  private:
+  void spare_rejected_stores() {
+    std::erase_if(surplus_, [this](const std::string& path) { return work_->stores().leaves_out(path); });
+  }
   [[nodiscard]] std::set<std::string> changed_recipes() const;
   result<void> repeat(const std::string& top);
   result<void> check_source() { return check_copied_source(ends_.from, *tree_, "mirror"); }
@@ -97,16 +100,17 @@ result<void> mirror_pass::compare(const std::string& top) {
   work_.emplace(to, *tree_, "mirror", existing_nodes::replaced, login_, shown_);
   if (asked_.counters == counter_policy::skip) work_->skip_counters();
   surplus_ = find_surplus(*there, *tree_);
+  if (auto looked = work_->look_at(*there); !looked) return looked;
+  *there = std::vector<tree_node>();  // there may be many
+  if (auto compared = work_->compare(); !compared) return compared;
+  if (auto verified = work_->verify_stores(surplus_); !verified) return verified;
+  spare_rejected_stores();
   if (tree_->entries().size() <= 1 && !surplus_.empty() && !asked_.allow_empty) {
     return error(errc::invalid_state, "mirror", top,
                  fmt::format("SOURCE has no children to mirror, so {} znodes of TARGET would be deleted; use "
                              "--allow-empty if you intend that",
                              surplus_.size()));
   }
-  if (auto looked = work_->look_at(*there); !looked) return looked;
-  *there = std::vector<tree_node>();  // there may be many
-  if (auto compared = work_->compare(); !compared) return compared;
-  if (auto verified = work_->verify_stores(surplus_); !verified) return verified;
   return check_open_znodes(*work_);
 }
 
@@ -117,14 +121,9 @@ result<void> mirror_pass::check() {
 
 int mirror_pass::print_plan() const {
   auto [lines, created, set] = work_->plan();
-  std::size_t removed = 0;
-  for (const std::string& path : surplus_) {
-    if (work_->stores().leaves_out(path)) continue;
-    lines += fmt::format("- {}\n", path);
-    ++removed;
-  }
+  for (const std::string& path : surplus_) lines += fmt::format("- {}\n", path);
   const int printed =
-      print_raw(fmt::format("{}would create {} nodes, set {}, remove {}\n", lines, created, set, removed));
+      print_raw(fmt::format("{}would create {} nodes, set {}, remove {}\n", lines, created, set, surplus_.size()));
   const auto whole = work_->stores().check("mirror");
   return whole ? printed : complain(whole.error());
 }
@@ -132,7 +131,7 @@ int mirror_pass::print_plan() const {
 result<void> mirror_pass::write() {
   if (auto written = work_->write(); !written) return written;
   if (auto remains = tree_->check_top_remains("mirror"); !remains) return remains;
-  std::erase_if(surplus_, [this](const std::string& path) { return work_->stores().leaves_out(path); });
+  spare_rejected_stores();
   shown_.begin("removed", surplus_.size());
   signal_source signals(activity::changing);
   znode_deleter deleter(ends_.to.session, ends_.to.settings.timeout, [&](std::size_t count) {

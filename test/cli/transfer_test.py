@@ -710,9 +710,9 @@ class stores(transfer_test):
         self.here.write({"/app/z": znode(b"plain")})
         self.here.succeed([set_data(self.pieces("/app/store")[1], "corrupt")])
         for copy, words in self.commands("/app", "/"):
-            planned = self.zkr(*words, "--dry-run")
-            self.assertEqual((planned.returncode, b"/store" in planned.stdout), (1, False), planned)
-            self.fails(1, "the source's configuration is damaged", *words)
+            for run in self.zkr(*words, "--dry-run"), self.zkr(*words):
+                self.assertEqual((run.returncode, b"/store" in run.stdout), (1, False), run)
+                self.assertIn(b"the source's configuration is damaged", run.stderr)
             self.assertEqual(self.succeeds("ls", copy), "z\n")
         self.assertEqual(len(self.pieces("/app/store")), 2)
 

@@ -55,22 +55,22 @@ void async_create_with_parents(const operations& client, std::string path, std::
 struct tree_options {
   /// Maximum number of concurrent requests, at least 1. The call uses at most half of client_options::max_in_flight.
   std::size_t max_in_flight = 512;
-  /// If true, the call also deletes the ephemeral znodes of other sessions, and needs no READ permission on leaves.
-  /// **A lock or an election whose znode is deleted can have two holders**, until the first one renews its lease.
+  /// If true, the call also deletes the znodes that are in use, and needs no READ permission on leaves.
+  /// **Another client's lock or election can then have two holders**, until the first one renews its lease.
   bool including_ephemerals = false;
 };
 
 /// Deletes a znode and all of its descendants.
 ///
-/// The call first reads the tree, and deletes nothing if another session owns a znode in it, such as that of a lock or a
-/// registration. It deletes the ephemeral znodes of this client's own session, so release your locks in the tree first.
+/// The call first reads the tree, and deletes nothing if a znode is in use: by another session, by a grant of this client, as a
+/// reservation (even an expired one), or as a task's claim without its queue. A grant of this client ends before its znode is deleted.
 ///
 /// It also checks and deletes znodes that appear during the call, so a client that keeps creating them can keep it busy
 /// until the timeout. It is not an error if another client deletes some of the znodes first.
 ///
 /// @par Errors
 /// - `no_node`: the znode did not exist at the start.
-/// - `invalid_state`: another session owns the znode at the error's path. See tree_options::including_ephemerals.
+/// - `invalid_state`: the znode at the error's path is in use. See tree_options::including_ephemerals.
 /// - `no_auth`: the error's path names the znode that could not be checked or deleted.
 /// - `invalid_argument`: the path is `/`, or it is `/zookeeper` and the client has no chroot.
 result<void> remove_tree(const operations& client, std::string path, tree_options how = {}, call_options wait = {});

@@ -1,10 +1,15 @@
 #include "recipes/work_queue/layout.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <limits>
 
+#include "core/shell_word.hpp"
 #include "recipes/common/integer_in.hpp"
+#include "recipes/common/reliance.hpp"
+#include "zkrecipes/path.hpp"
 
 namespace zkr::recipes::tasks {
 namespace {
@@ -162,3 +167,67 @@ void parse_dead_letter(std::string_view text, zkr::dead_letter& into) {
 }
 
 }  // namespace zkr::recipes::tasks
+
+namespace zkr::recipes {
+namespace {
+
+/// Other applications use the same names, so the data decides. A client that may read neither end cannot rule a queue out.
+bool is_queue_at(const tasks::layout& at, const znode_facts& facts) {
+  const auto* const tail = facts.get(at.tasks);
+  const auto* const head = facts.get(at.taken);
+  if (tail != nullptr && head != nullptr && tail->stat.mzxid == 0 && head->stat.mzxid == 0) return true;
+  return (tail != nullptr && tasks::tail::parse(tail->data)) || (head != nullptr && tasks::head::parse(head->data));
+}
+
+/// A claim counts for as long as its worker's znode exists.
+std::optional<reliance> task_claim_reliance(const znode_question& asked, const std::string& root) {
+  const auto claim = tasks::claim_name::parse(node_name(asked.path));
+  if (!claim) return std::nullopt;
+  const auto& workers = asked.facts.children(tasks::layout(root).workers, [](auto) { return true; });
+  if (std::ranges::none_of(workers, [&](const auto& name) { return tasks::worker_key(name) == claim->worker; }))
+    return std::nullopt;
+  return reliance{root, fmt::format("is the claim of a worker that is running task {}, and cannot be asked to stop; "
+                                    "stop its process, which zkr who {} shows, and then delete the whole queue",
+                                    claim->task.id, zkr::detail::shell_word(root))};
+}
+
+/// @param directory  The znode or its parent.
+std::optional<reliance> queue_part_reliance(const znode_question& asked, std::string_view directory) {
+  static const tasks::layout names("");
+  static const auto directories = names.directories();
+  const auto name = directory.substr(directory.rfind('/'));
+  if (std::ranges::find(directories, name) == directories.end()) return std::nullopt;
+  const bool is_child = directory != asked.path;
+  const bool stores_tasks = name == names.tasks || name == names.taken || name == names.later || name == names.dead;
+  const std::string root(parent_path(directory));
+  const auto at = [&root] { return tasks::layout(root == "/" ? "" : root); };
+
+  if (asked.action == znode_action::copy || asked.action == znode_action::merge) {
+    const auto has = [&](const std::string& one) {
+      return asked.facts.get(join_path(root, node_name(one))) != nullptr;
+    };
+    if (!stores_tasks || !has(names.tasks) || !has(names.taken) || !has(names.later) || !has(names.dead))
+      return std::nullopt;
+    return reliance{root, "work queue", is_child && name == names.tasks};
+  }
+  const bool removes = asked.action == znode_action::remove;
+  if (removes && is_child && name == names.taken && root != "/") {
+    if (auto running = task_claim_reliance(asked, root)) return running;
+  }
+  const bool is_needed = removes ? !is_child || stores_tasks || name == names.workers
+                                 : name == names.taken || (name == names.tasks && !is_child);
+  if (!is_needed || asked.covers(root) || !is_queue_at(at(), asked.facts)) return std::nullopt;
+  return reliance{root, fmt::format("is a part of a work queue, and changing it could lose or repeat tasks; use zkr "
+                                    "queue, or stop the workers and delete the whole queue with zkr rm -r {}",
+                                    zkr::detail::shell_word(root))};
+}
+
+}  // namespace
+
+std::optional<reliance> work_queue_reliance(const znode_question& asked) {
+  if (auto answer = queue_part_reliance(asked, asked.path)) return answer;
+  const auto parent = parent_path(asked.path);
+  return parent.empty() ? std::nullopt : queue_part_reliance(asked, parent);
+}
+
+}  // namespace zkr::recipes

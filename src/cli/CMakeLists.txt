@@ -79,7 +79,6 @@ target_sources(
     manual_command.cpp
     breaking/break_command.cpp
     breaking/break_runner.cpp
-    breaking/owner_check.cpp
     breaking/removal_check.cpp
     breaking/takeover.cpp
     breaking/tree_removal.cpp

@@ -2,6 +2,7 @@
 
 #include "client/compound.hpp"
 #include "client/core/access.hpp"
+#include "client/holder_names.hpp"
 #include "core/log_line.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/tree.hpp"
@@ -55,9 +56,14 @@ class tree_remover final : public detail::compound<void> {
   // The last first, and so depth first: what waits is then a path's siblings, not a level of the tree.
   void go_on() {
     if (is_walking_ && ready_.empty() && outstanding() == 0) {
+      if (const auto own = core_->grants_in(path()); !own.empty()) {
+        return refuse(own.front()->from().path,
+                      "this client holds a lock, a leadership or a task with the znode; release that first");
+      }
       is_walking_ = false;
       ready_.assign(leaves_.rbegin(), leaves_.rend());
     }
+    if (!is_walking_ && !ended()) core_->end_grants_in(path());
     while (!ended() && !ready_.empty() && outstanding() < window_) {
       if (ready_.size() >= least_batch && may_share(ready_.back())) {
         if (batches_ == most_batches) return;
@@ -106,6 +112,7 @@ class tree_remover final : public detail::compound<void> {
 
   // The deletions do not use write(), because another session may take a znode's name before a retry.
   void on_removed(const std::vector<place>& all, const result<void>& answer) {
+    core_->end_grants_in(path());  // A waiter of this client may have taken its turn while its znode was being deleted.
     if (answer) {
       for (const auto one : all) gone(one);
     } else if (answer.error().code() == errc::not_empty) {
@@ -174,17 +181,30 @@ class tree_remover final : public detail::compound<void> {
   }
 
   void on_read(place which, const stat_t& stat, const std::vector<std::string>& children) {
-    if (!how_.including_ephemerals && stat.ephemeral_owner != 0 && stat.ephemeral_owner != core_->session().id) {
-      return fail(error(errc::invalid_state, name(), which->path,
-                        "the znode belongs to session " + detail::hex(stat.ephemeral_owner) +
-                            ", which may hold a lock or a registration with it; stop that client, or set "
-                            "including_ephemerals"));
-    }
+    if (const auto why = how_.including_ephemerals ? "" : why_in_use(which->path, stat); !why.empty())
+      return refuse(which->path, why);
     which->seen = true;
     which->needs_reading = false;
     which->below = children.size();
     if (children.empty()) on_empty(which);
     for (const auto& child : children) add(join_path(which->path, child), which);
+  }
+
+  [[nodiscard]] std::string why_in_use(const std::string& znode, const stat_t& stat) const {
+    if (stat.ephemeral_owner != 0 && stat.ephemeral_owner != core_->session().id) {
+      return "the znode belongs to session " + detail::hex(stat.ephemeral_owner) +
+             ", which may hold a lock or a registration with it; stop that client";
+    }
+    if (detail::holds_without_session(znode))
+      return "the znode is a reservation, which holds its lock; call mutex::release_reserved or run zkr break";
+    // In a whole queue, the znode of the worker shows whether the claim is in use.
+    if (detail::may_be_task_claim(znode) && path().size() >= parent_path(znode).size())
+      return "the znode is the claim of a task, which may be running; delete the whole queue";
+    return {};
+  }
+
+  void refuse(const std::string& znode, const std::string& why) {
+    fail(error(errc::invalid_state, name(), znode, why + ", or set including_ephemerals"));
   }
 
   void on_failed(place which, const error& why) {

@@ -51,7 +51,7 @@ class bundled(tool_test):
                 path = f"/app{number}/sub/x"
                 holder, znode = self.hold(*words, path, *PRIVATE)
                 self.assert_private(f"/app{number}", created)
-                self.assertRegex(self.fails(1, "remove", "rm", znode), "no_auth|it belongs to a lock")
+                self.assertRegex(self.fails(1, "remove", "rm", znode), "no_auth|belongs to a lock")
                 self.fails(1, "no_auth", "set", znode, "other")
                 self.fails(1, "no_auth", "create", znode.rpartition("/")[0] + "/lock-0000000000")
                 holder.send(signal.SIGTERM)

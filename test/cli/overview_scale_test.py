@@ -16,7 +16,7 @@ import unittest
 
 import apache
 from cost import HAS_GNU_TIME, check_linear_growth, measure
-from node_requests import create, multi
+from node_requests import create, multi, overwrite
 from overview_test import EPHEMERAL_SEQUENTIAL, contender, fleet_test, instance
 from servers import ask
 from tool import FACTOR, TOOL
@@ -135,8 +135,8 @@ class overview_scale(fleet_test):
             self.create_all(*(create(f"{path}/tasks/{n + 1}") for n in range(depth)),
                             *(create(f"{path}/dead/{n + 1}", "5 failed") for n in range(third)),
                             *(create(f"{path}/later/{third + n + 1}-1-1") for n in range(third)))
-            self.succeeds("set", f"{path}/tasks", f"next={depth + 1} capacity=10000")
-            self.succeeds("set", f"{path}/taken", f"next={2 * third + 1}")
+            overwrite(self.servers, f"{path}/tasks", f"next={depth + 1} capacity=10000")
+            overwrite(self.servers, f"{path}/taken", f"next={2 * third + 1}")
             self.assertEqual(self.recipes(path)[path]["findings"], ["dead_letters", "no_worker"])
         for view in (("overview",), ("queue", "status")):
             self.assertAlmostEqual(self.bytes_received_by(*view, "/a"), self.bytes_received_by(*view, "/b"), delta=100)

@@ -347,10 +347,15 @@ class verdicts(fleet_test):
 
     def test_every_damage_of_a_queue_is_reported(self):
         directories = ["dead", "idle", "later", "producers", "taken", "tasks", "workers"]
-        damages = {f"without-{one}": [("rm", "-r", f"/{one}")] for one in directories}
+        contents = {one: [f"/{one}"] for one in directories} | {"tasks": ["/tasks/1", "/tasks/2", "/tasks/3", "/tasks"]}
+
+        def without(*names):
+            return [("rm", path) for name in names for path in contents[name]]
+
+        damages = {f"without-{one}": without(one) for one in directories}
         damages |= {
-            "only-tasks": [("rm", "-r", f"/{one}") for one in directories if one != "tasks"],
-            "copied-up-to-taken": [("rm", "-r", "/tasks"), ("rm", "-r", "/workers")],
+            "only-tasks": without(*(one for one in directories if one != "tasks")),
+            "copied-up-to-taken": without("tasks", "workers"),
             "counter-at-a-task": [("rm", "/tasks/1"), ("rm", "/tasks/2"), ("set", "/tasks", "next=3 capacity=100")],
             "counter-far-behind": [("rm", "/tasks/1"), ("set", "/tasks", "next=1 capacity=100")],
             "head-beyond-tasks": [("set", "/taken", "next=3")],
@@ -359,8 +364,8 @@ class verdicts(fleet_test):
         expected = dict.fromkeys(damages, "queue_damaged") | {"task-deleted": "tasks_missing", "intact": "no_worker"}
         for name, steps in (damages | {"task-deleted": [("rm", "/tasks/2")], "intact": []}).items():
             self.succeeds("queue", "put", f"/{name}", "a", "b", "c")
-            for step in steps:
-                self.succeeds(*(f"/{name}{word}" if word.startswith("/") else word for word in step))
+            for verb, path, *data in steps:
+                (overwrite if verb == "set" else delete_unasked)(self.servers, f"/{name}{path}", *data)
         self.assertEqual({path[1:]: one["findings"][0] for path, one in self.recipes().items()}, expected)
         self.assert_doctor_agrees("/")
         self.assertIn(b"its counter is behind its tasks", self.zkr("queue", "status", "/counter-at-a-task").stderr)

@@ -5,6 +5,7 @@ import json
 import os
 import unittest
 
+from node_requests import overwrite
 from tool import alive, signal, tool_test, wait_until
 
 
@@ -151,7 +152,7 @@ class queue(tool_test):
         self.fails(2, "no COMMAND", "queue", "work", "/q")
         self.fails(2, "or --all", "queue", "retry", "/q")
         self.fails(110, "timed out", "--timeout", "300ms", "queue", "work", "/empty", "--", "true")
-        self.succeeds("set", "/q/taken", "nonsense")
+        overwrite(self.servers, "/q/taken", "nonsense")
         self.fails(1, "does not belong to a work queue", "queue", "work", "/q", "--", "true")
         self.assertIn(b"/q/taken: does not have the data", self.zkr("doctor", "/q").stdout)
 

@@ -12,6 +12,7 @@ import threading
 import unittest
 import urllib.parse
 
+from node_requests import delete_unasked
 from overview_test import CRASHES_IN_PARTITION_1, fleet_test
 from periods_test import CLOCK
 from prometheus_tools import RULES, program, prometheus
@@ -75,7 +76,7 @@ class incidents(fleet_test):
         self.succeeds("register", "/now/brokers/ids/1", "data", "--", "true")
         self.make_dead_letter("/now/poisoned")
         self.succeeds("queue", "put", "/now/damaged", "a")
-        self.succeeds("rm", "/now/damaged/later")
+        delete_unasked(self.servers, "/now/damaged/later")
 
         self.succeeds("lock", "/later/overdue", "--schedule", "@every 24h", "--", "true")
         self.run_in_background("lock", "/later/hanging", "--schedule", "@every 24h", "--", "sleep", "600")

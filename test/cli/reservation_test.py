@@ -95,22 +95,28 @@ class reservations(tool_test):
             self.assertEqual(self.zkr("break", "/l").returncode, 0)
             self.assertEqual((step.wait() if step else 111, waiter.wait()), (111, 0))
 
-    def test_rm_stops_the_step_and_asks_the_waiter_that_takes_over(self):
-        for has_step in (True, False):
-            self.reserve("/app/l")
-            self.fails(1, "zkr rm -r", "rm", self.who("/app/l")["contenders"][0]["node"])
-            step = has_step and self.holder("/app/l", "--reserved", "run")
-            waiter = self.queue_up("lock", "/app/l", "--id", "next", "--", "flock", "-n", self.folder / "busy", "sleep", "600")
-            removal = self.zkr("rm", "-r", "/app")
-            self.assertEqual(removal.returncode, 0, removal.stderr)
-            self.assertIn(b"asking next to give up", removal.stderr)
-            self.assertEqual((step.wait() if step else 111, waiter.wait()), (111, 111))
-            self.assertEqual(self.zkr("stat", "/app").returncode, 1)
+    def test_rm_disturbs_neither_the_step_nor_the_waiter(self):
+        self.reserve("/app/l")
+        step = self.holder("/app/l", "--reserved", "run")
+        waiter = self.queue_up("lock", "/app/l", "echo", "ran")
+        self.fails(1, "zkr release /app/l run", "rm", "-r", "/app")
+        self.assertEqual((step.running(), waiter.out(), len(self.who("/app/l")["contenders"])), (True, "", 2))
+
+    def test_rm_leaves_a_reservation_that_a_waiter_makes_meanwhile(self):
+        holder = self.holder("/app/l")
+        waiter = self.queue_up("reserve", "/app/l", "run", "--idle-limit", "never")
+        removal = self.zkr("rm", "-r", "/app")
+        self.assertEqual(holder.wait(), 111)
+        # The waiter may also have been asked to give up before it has made the reservation.
+        if removal.returncode != 0:
+            self.assertIn(b"zkr release", removal.stderr)
+        if waiter.wait() == 0:
+            self.succeeds("release", "/app/l", "run")
 
     def test_rm_in_a_step_refuses_to_let_a_waiter_in(self):
         self.reserve("/app/l")
         waiter = self.queue_up("lock", "/app/l", "echo", "ran")
-        for words in ("rm", "-r", "/app"), ("break", "/app/l"), ("rm", "-r", self.who("/app/l")["contenders"][0]["node"]):
+        for words in ("rm", "-r", "/app"), ("break", "/app/l"):
             removal = self.zkr("lock", "/app/l", "--reserved", "run", "--", TOOL, *words)
             self.assertEqual((removal.returncode, waiter.out()), (1, ""), words)
             self.assertIn(b"at the same time; run the command outside the", removal.stderr)

@@ -296,8 +296,9 @@ class removing(tool_test):
                             f"echo up; until [ -e {self.folder}/go ]; do sleep 0.05; done", env=self.env)
         wait_until(worker.out, "the task")
         znode = "/app/q/workers/" + self.client.get_children("/app/q/workers")[0]
-        for words in (znode,), ("-r", "/app/q/workers"), ("-r", "/app"):
-            self.assert_refused("this worker is running task 1", *words)
+        for words in (znode,), ("-r", "/app/q/workers"):
+            self.assert_refused("is a part of a work queue", *words)
+        self.assert_refused("a worker that is running task 1", "-r", "/app")
         (self.folder / "go").touch()
         wait_until(lambda: not self.client.get_children("/app/q/taken"), "the end of the task")
         self.remove()

@@ -2,6 +2,7 @@
 
 #include "sim/counted_world.hpp"
 #include "support/code_of.hpp"
+#include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/tree.hpp"
 
 // What read_tree() and remove_tree() cost on large trees, and what they leave to the client's other calls.
@@ -139,6 +140,45 @@ TEST(large_tree, a_transaction_whose_reply_is_lost_spares_the_successors_of_its_
   ASSERT_TRUE(at.run_until([&] { return removed.has_value(); }));
   EXPECT_EQ(code_of(*removed), errc::invalid_state);
   EXPECT_TRUE(at.find("/t/0/50"));
+}
+
+TEST(large_tree, is_left_whole_while_this_client_holds_a_lock_in_it) {
+  forest at;
+  at.plant(1, 100, 0);
+  const auto acquire = [&](const char* path) {
+    mutex lock(at.zk, {.path = path});
+    return wait_for<held_lock>(at, [&](auto done) { lock.async_acquire(std::move(done)); }).value();
+  };
+  const auto beside = acquire("/t2/lock");
+  std::optional<held_lock> inside = acquire("/t/lock");
+  const auto before = at.nodes("/t");
+  EXPECT_EQ(code_of(at.remove({})), errc::invalid_state);
+  EXPECT_EQ(at.nodes("/t"), before);
+  EXPECT_TRUE(inside->held());
+  inside.reset();
+  EXPECT_TRUE(at.remove({}));
+  EXPECT_TRUE(beside.held());
+}
+
+TEST(large_tree, no_grant_of_this_client_outlasts_the_deletion_of_its_znode) {
+  for (const bool is_waiter : {false, true}) {
+    forest at;
+    mutex theirs(at.connect(), {.path = "/t/lock"});
+    mutex ours(at.zk, {.path = "/t/lock"});
+    std::optional<held_lock> first;
+    if (is_waiter) first = wait_for<held_lock>(at, [&](auto done) { theirs.async_acquire(std::move(done)); }).value();
+    std::optional<result<held_lock>> own;
+    ours.async_acquire([&](result<held_lock> got) { own = std::move(got); });
+    at.run_for(1s);
+    ASSERT_EQ(own.has_value(), !is_waiter);
+    const auto holds_deleted_znode = [&] { return own && *own && (*own)->held() && !at.find((*own)->path()); };
+    std::optional<result<void>> removed;
+    async_remove_tree(at.zk, "/t", {.including_ephemerals = true}, [&](result<void> how) { removed = std::move(how); });
+    ASSERT_TRUE(at.run_until([&] { return removed.has_value() || (!is_waiter && holds_deleted_znode()); }));
+    EXPECT_FALSE(holds_deleted_znode());
+    at.run_for(100ms);
+    EXPECT_FALSE(holds_deleted_znode());
+  }
 }
 
 TEST(large_tree, is_read_and_removed_although_any_request_is_throttled) {

@@ -41,10 +41,10 @@ MAY_INCLUDE["examples"] = {layer: PUBLIC_ONLY for layer in EVERYTHING} | {"examp
 MAY_INCLUDE["bench"] = {layer: "" for layer in [*EVERYTHING, "bench"]}
 # The only private headers that a recipe may include from another layer: utilities that need only the public client.
 RECIPE_UTILITIES = {"core/ascii.hpp", "core/atomic_file.hpp", "core/base64.hpp", "core/descriptor.hpp", "core/duration_text.hpp",
-                    "core/either_stop.hpp", "core/fork.hpp", "core/per_process.hpp", "core/files/session_file.hpp",
+                    "core/either_stop.hpp", "core/fork.hpp", "core/per_process.hpp", "core/files/session_file.hpp", "core/shell_word.hpp",
                     "kit/acl_inheritance.hpp", "kit/size_estimate.hpp",
                     "client/calls/classify.hpp", "client/compound.hpp", "client/deadline.hpp",
-                    "client/retried_read.hpp", "client/session/uuid_layout.hpp"}
+                    "client/holder_names.hpp", "client/retried_read.hpp", "client/session/uuid_layout.hpp"}
 
 # The subdirectories of a layer, and which of their siblings each may include. "" is the layer's own directory.
 PARTS = {

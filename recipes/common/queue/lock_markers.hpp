@@ -20,6 +20,8 @@ inline constexpr std::string_view kazoos_lock_marker = "__lock__";
 inline constexpr std::string_view kazoos_reader_marker = "__rlock__";
 inline constexpr std::array all_markers{mutex_marker,  latch_marker,       lease_marker,        reader_marker,
                                         writer_marker, kazoos_lock_marker, kazoos_reader_marker};
+/// The directory of a semaphore in which its contenders have the `lease_marker`.
+inline constexpr std::string_view lease_directory = "leases";
 
 /// The parent's data after a release in a long queue, followed by the name of the released znode.
 inline constexpr std::string_view release_mark = "zkrecipes-released ";

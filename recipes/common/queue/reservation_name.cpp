@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "client/holder_names.hpp"
 #include "core/base64.hpp"
 #include "recipes/common/integer_in.hpp"
 #include "recipes/common/queue/lock_markers.hpp"
@@ -11,14 +12,11 @@
 namespace zkr::recipes {
 namespace {
 
-constexpr std::size_t label_at = std::string_view("_c_00000000-0000-0000-0000-000000000000-").size();
-constexpr std::string_view reservation_word = "for-";
+using zkr::detail::after_uuid;
+using zkr::detail::reservation_word;
+
 constexpr std::string_view no_idle_limit = "never";
 constexpr std::size_t reservation_key_bytes = 8;
-
-std::string_view after_uuid(std::string_view name) {
-  return name.starts_with("_c_") && name.size() > label_at ? name.substr(label_at) : std::string_view();
-}
 
 /// Removes the text up to the next hyphen, and returns it.
 std::string_view take_field(std::string_view& rest) {
@@ -65,18 +63,10 @@ std::string reservation_key(std::string_view id) {
 std::string pad_label(int number) { return "pad" + std::to_string(number) + '-'; }
 
 std::string with_label(std::string_view contender, std::string_view label) {
-  return std::string(contender).insert(contender.rfind('/') + 1 + label_at, label);
+  return std::string(contender).insert(contender.rfind('/') + 1 + zkr::detail::contender_label_at, label);
 }
 
 bool is_reservation(std::string_view path) { return reservation_name::parse(node_name(path)).has_value(); }
-
-bool is_in_reservation(std::string_view path) {
-  if (path.find(reservation_word) == std::string_view::npos) return false;
-  for (; path.size() > 1; path = parent_path(path)) {
-    if (is_reservation(path)) return true;
-  }
-  return false;
-}
 
 bool is_pad(std::string_view path) {
   const auto rest = after_uuid(node_name(path));

@@ -35,8 +35,6 @@ inline constexpr int pads_per_reservation = 2;
 [[nodiscard]] std::string with_label(std::string_view contender, std::string_view label);
 
 [[nodiscard]] bool is_reservation(std::string_view path);
-/// Whether the znode is a reservation, or a descendant of one.
-[[nodiscard]] bool is_in_reservation(std::string_view path);
 [[nodiscard]] bool is_pad(std::string_view path);
 
 }  // namespace zkr::recipes

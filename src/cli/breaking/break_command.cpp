@@ -14,6 +14,7 @@
 #include "cli/status/lock_status.hpp"
 #include "cli/status/partition_status.hpp"
 #include "cli/status/queue_status.hpp"
+#include "recipes/claim_election/epoch_path.hpp"
 #include "recipes/partition_group/group_records.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
@@ -140,7 +141,7 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
 
   if (found->reservation) {  // It is deleted like a directory, after its steps have been broken.
     if (given.lease) print_message("warning: --lease has no effect on a reservation");
-    const auto removed = tree_removal(settings, *with).remove(holder->path);
+    const auto removed = tree_removal(settings, *with, true).remove(holder->path);
     if (!removed && removed.error().code() != errc::no_node) return complain(removed.error());
     return exit_with(exit_status::ok, "{} is taken from {}", path, name);
   }

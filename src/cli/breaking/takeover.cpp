@@ -7,11 +7,11 @@
 #include <cstdlib>
 #include <map>
 
-#include "cli/breaking/owner_check.hpp"
 #include "cli/common/exit_status.hpp"
 #include "cli/common/text.hpp"
 #include "cli/status/recognition.hpp"
 #include "core/duration_text.hpp"
+#include "recipes/claim_election/epoch_path.hpp"
 #include "recipes/common/queue/reservation_name.hpp"
 #include "recipes/leader_election/ranks.hpp"
 #include "recipes/partition_group/group_records.hpp"
@@ -34,6 +34,9 @@ constexpr int most_leaders_asked = 2;
 
 /// zkrecipes and Curator give every contender such a name.
 bool has_protected_name(std::string_view path) { return node_name(path).starts_with("_c_"); }
+
+/// Whether `znode` belongs to a zkr that runs this process as its command, at any depth.
+bool runs_under(const std::string& znode) { return std::ranges::count(enclosing_holders(), znode) != 0; }
 
 bool has_election_marker(std::string_view path) { return has_marker(path, recipes::latch_marker); }
 
@@ -119,7 +122,6 @@ result<bool> takeover::advance(const scanned_tree& tree) {
   has_acted_ = false;
   is_tree_small_ = tree.fits_one_transaction(znode_deleter::grouping::together);
   const auto& root = tree.znodes.front().path;
-  if (auto checked = owner_check(on_).check_tree(root, tree.ephemerals); !checked) return checked.error();
   // An election and a lock can share a directory. Each has its own queue there, with its own holders.
   std::map<std::string, std::set<std::string_view>> queues;
   for (const auto& [path, stat] : tree.ephemerals) {
@@ -142,7 +144,6 @@ result<bool> takeover::advance(const scanned_tree& tree) {
   if (!failure_) take_claims(tree);
   if (!failure_) send_back_waiters();
   if (!failure_) await_answers();
-  if (!has_ended()) delete_reservations();
   if (!failure_ && !has_acted_) take_partitions(tree);
   if (failure_) return *failure_;
   return has_acted_ || stop_.stop_requested();
@@ -197,9 +198,12 @@ void takeover::take_queue(const std::string& directory, std::string_view kind, c
   }
   // The first in a semaphore's queue is asked too, because it looks like the holder of a mutex. It goes on to a permit.
   for (std::size_t i = 0; i < holders; ++i) {
+    // The reservation has expired, or is newer than the scan, or this command runs in one of its steps.
     if (recipes::is_reservation(ahead[i])) {
-      reservations_.push_back(ahead[i]);
-      continue;
+      return fail(
+          error(errc::invalid_state, "break", directory,
+                "the lock is reserved, and a waiter would hold it at the same time; run the command outside the "
+                "reservation, after zkr release or zkr break"));
     }
     if (!can_ask(directory, ahead[i])) return;
     ask(directory, {.path = ahead[i]});
@@ -275,30 +279,6 @@ void takeover::delete_waiters(const std::vector<std::string>& ahead, std::size_t
   }
 }
 
-/// A reservation goes before the rest of the tree, because the waiter after it takes the lock then, and has to be asked. Its
-/// steps have a queue of their own, and the server refuses the deletion until only our blockers are left there.
-void takeover::delete_reservations() {
-  for (const auto& reservation : std::exchange(reservations_, {})) {
-    if (given_up_.contains(reservation)) {
-      return fail(
-          error(errc::invalid_state, "break", std::string(parent_path(reservation)),
-                "this command runs in a step of that lock, and a waiter would hold it at the same time; run the "
-                "command outside the step"));
-    }
-    has_acted_ = true;
-    const auto children = in_time(on_.children(reservation));
-    if (code_of(children) == errc::no_auth) return fail(children.error());
-    if (!children) continue;
-    transaction writes;
-    for (const auto& name : children->names) {
-      if (is_blocker(name)) writes.remove(join_path(reservation, name));
-    }
-    writes.remove(reservation);
-    if (const auto deleted = in_time(on_.commit(std::move(writes))); code_of(deleted) == errc::no_auth)
-      return fail(deleted.error());
-  }
-}
-
 // ---- claim elections ------------------------------------------------------------------------------------------------
 
 void takeover::take_claims(const scanned_tree& tree) {
@@ -316,9 +296,8 @@ void takeover::take_claims(const scanned_tree& tree) {
     const auto claim =
         tree.ephemerals.find(same_zxid != by_czxid.end() ? same_zxid->second : path.substr(0, path.rfind(suffix)));
     if (claim == tree.ephemerals.end() || !by_czxid.contains(claim->second.czxid)) return;
-    const auto verdict = recognise_claim(claim->first, &claim->second, path, {.data = {}, .stat = {.mzxid = mzxid}});
-    if (verdict == certainty::certain) epochs[claim->first] = path;
-    if (verdict == certainty::possible) epochs.emplace(claim->first, path);
+    if (same_zxid != by_czxid.end()) epochs[claim->first] = path;
+    if (path == recipes::default_epoch_path(claim->first)) epochs.emplace(claim->first, path);
   };
   for (const auto& one : tree.znodes) consider(one.path, one.mzxid);
   if (tree.znodes.size() == 1) {

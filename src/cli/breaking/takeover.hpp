@@ -66,7 +66,6 @@ class takeover {
   void leave_open(const std::string& lock, std::string_view kind, bool has_waiters);
   void send_back_waiters();
   void delete_waiters(const std::vector<std::string>& ahead, std::size_t holders, std::size_t staying);
-  void delete_reservations();
   void take_claims(const scanned_tree& tree);
   [[nodiscard]] bool may_occupy(const std::string& claim);
   [[nodiscard]] bool replace_claim(const std::string& claim, const std::string& epoch_path);
@@ -109,7 +108,6 @@ class takeover {
   std::vector<std::string> locks_;  // of `requests_`
   /// The contenders before the blockers of a queue, and how many of them are holders.
   std::vector<std::pair<std::vector<std::string>, std::size_t>> blocked_queues_;
-  std::vector<std::string> reservations_;                     // those that hold a lock which has other contenders
   std::set<std::pair<std::string, std::string>> open_locks_;  // with the marker of the queue
   std::optional<error> failure_;
   bool is_tree_small_ = false;  // One transaction can delete it.

@@ -43,6 +43,21 @@ result<scanned_tree> scan_tree(const operations& on, std::optional<duration> tim
   return tree;
 }
 
+/// Fails if a process relies on a znode of the tree, and a takeover cannot make it give that znode up.
+result<void> check_reliance(const operations& on, const connection_settings& settings, const scanned_tree& tree) {
+  const auto& root = tree.znodes.front().path;
+  reliance_check users(on, &settings);
+  for (const auto& [path, stat] : tree.ephemerals) {
+    if (path != root) users.add_ephemeral(path);
+  }
+  for (const auto& [path, mzxid] : tree.znodes) {
+    const auto ephemeral = tree.ephemerals.find(path);
+    const auto stat = ephemeral != tree.ephemerals.end() ? ephemeral->second : stat_t{.mzxid = mzxid};
+    if (auto checked = users.check(znode_action::remove, path, stat, root); !checked) return checked;
+  }
+  return {};
+}
+
 /// The ephemeral znodes and their ancestors go last and together, so that their owners have no time to create them again.
 /// @param at_once  All znodes go together. The tree must fit into one transaction.
 /// @return False if the tree has changed, so that a part of it may be left.
@@ -106,6 +121,7 @@ result<void> tree_removal::remove_in_rounds(const std::string& root) {
     const auto began = boot_clock::now();
     const auto tree = scan_tree(on, settings_.timeout, root, round == 0);
     if (!tree) return round > 0 && tree.error().code() == errc::no_node ? result<void>() : tree.error();
+    if (auto checked = is_break_ ? result<void>() : check_reliance(on, settings_, *tree); !checked) return checked;
     bool has_acted = false;
     if (!tree->ephemerals.empty()) {
       if (!locks) locks.emplace(settings_, with_, on, signals(), stop_);

@@ -14,7 +14,9 @@ struct scanned_tree;
 /// `zkr rm -r`: deletes trees, after it has taken their locks from the holders.
 class tree_removal {
  public:
-  tree_removal(const connection_settings& settings, client& with) : settings_(settings), with_(with) {}
+  /// @param is_break  The tree is a reservation that the operator takes from its owner.
+  tree_removal(const connection_settings& settings, client& with, bool is_break = false)
+      : settings_(settings), with_(with), is_break_(is_break) {}
 
   /// Fails if the session ends, if a holder does not respond, or if other clients keep refilling the tree for --timeout.
   /// It reports on standard error what it asks of holders.
@@ -33,6 +35,7 @@ class tree_removal {
 
   const connection_settings& settings_;
   client& with_;
+  bool is_break_;
   std::optional<signal_source> signals_;
   std::stop_source stop_;
   std::size_t removed_ = 0;

@@ -120,5 +120,7 @@ void examine_contenders(const check_context& context, client& connection, const 
 void examine_counters(const std::vector<tree_node>& znodes, diagnosis& found);
 /// Warns if very many of `znodes` look like the paths of locks that are not in use.
 void examine_idle_paths(const std::vector<tree_node>& znodes, diagnosis& found);
+/// Warns of those among `znodes` whose data or ACL the server may delete. They must be sorted, and include the ephemeral znodes.
+void examine_containers(client& connection, const std::vector<tree_node>& znodes, diagnosis& found);
 
 }  // namespace zkr::cli

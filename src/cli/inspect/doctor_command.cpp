@@ -25,7 +25,8 @@ sample configuration for this.
 
 With PATH, it also checks that znode and its descendants. It reports lock and election contenders that are persistent,
 disconnected or being broken. It warns when a sequence counter has used 50% of its range, and reports a problem at 90%.
-It warns if 1,000 or more znodes look like the paths of unused locks.
+It warns if 1,000 or more znodes look like the paths of unused locks, and if a znode with data or an ACL of its own may
+be a container, because only ephemeral znodes keep it from being empty.
 It also reports every problem and warning of `zkr overview`, such as an overdue job, a stuck work queue, or a partition
 that has no owner or keeps crashing.
 
@@ -54,16 +55,17 @@ void examine_znodes(const check_context& context, const std::string& path, diagn
   allow_for_dead_addresses(options, static_cast<std::size_t>(dead), context.timeout);
   auto connection = client::connect(std::move(options), {.timeout = context.timeout});
   if (!connection) return found.skip(fmt::format("{}: {}", path, connection.error().message()));
-  // Only a contender, or a znode that has had children, concerns the checks that are not the recipes' own.
+  // Only a contender, an ephemeral znode, or one that has had children, concerns the checks that are not the recipes' own.
   std::vector<tree_node> znodes;
   const auto survey = survey_recipes(*connection, path, [&znodes](const std::string& znode, const stat_t& stat) {
-    if (stat.cversion != 0 || is_in_a_queue(znode)) znodes.push_back({znode, {}, stat});
+    if (stat.cversion != 0 || stat.ephemeral_owner != 0 || is_in_a_queue(znode)) znodes.push_back({znode, {}, stat});
   });
   std::sort(znodes.begin(), znodes.end(), [](const auto& a, const auto& b) { return a.path < b.path; });
   found.add(survey);
   examine_contenders(context, *connection, znodes, found);
   examine_counters(znodes, found);
   examine_idle_paths(znodes, found);
+  examine_containers(*connection, znodes, found);
 }
 
 struct doctor_arguments {

@@ -3,9 +3,7 @@
 
 #include <algorithm>
 #include <memory>
-#include <set>
 
-#include "cli/breaking/owner_check.hpp"
 #include "cli/breaking/tree_removal.hpp"
 #include "cli/bulk/request_window.hpp"
 #include "cli/common/acl_check.hpp"
@@ -14,7 +12,7 @@
 #include "cli/common/read_file.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
-#include "cli/trees/config_guard.hpp"
+#include "cli/status/recognition.hpp"
 #include "cli/trees/node_line.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/tree.hpp"
@@ -147,7 +145,7 @@ void add_set_data(CLI::App& app, command_line& line) {
       if (!data) return exit_status::failure;
       auto with = connect_or_complain(line.with);
       if (!with) return exit_status::failure;
-      if (const int status = reject_config_store(*with, given->path); status != exit_status::ok) return status;
+      if (const auto checked = check_overwrite(*with, given->path); !checked) return complain(checked.error());
       const auto stat = with->set(given->path, std::move(*data), given->version);
       return stat ? print_after_change(fmt::format("{}\n", stat->version), given->path + " was written")
                   : complain(stat.error());
@@ -158,8 +156,9 @@ void add_set_data(CLI::App& app, command_line& line) {
 constexpr const char* rm_footer =
     R"(With --recursive, the command first takes the locks, permits, leaderships and partitions in the tree from their
 holders, as safely as `zkr break` does, and waits for that. It fails if a holder does not respond or cannot be asked,
-such as a client of kazoo or a worker that is running a task. Without --recursive, it does not delete the znode of a
-holder or a waiter.
+such as a client of kazoo, a worker that is running a task, or the owner of a reservation that has not expired. Without
+--recursive, it does not delete the znode of a holder or a waiter. It never deletes only a part of a work queue or of a
+configuration store.
 
 If other clients keep creating znodes in the tree for --timeout, the command fails and says how many it has deleted.)";
 
@@ -180,13 +179,17 @@ std::string check(const removal_arguments& given) {
 
 /// Returns the paths that can be deleted without asking an owner, and passes the error of each other one to `reject`.
 template <typename Reject>
-std::vector<std::string> paths_not_in_use(client& with, const std::vector<std::string>& paths, const Reject& reject) {
+std::vector<std::string> paths_not_in_use(const connection_settings& settings, client& with,
+                                          const std::vector<std::string>& paths, const Reject& reject) {
   std::vector<std::string> unused;
-  owner_check owners(with);
+  reliance_check users(with, &settings);
   request_window window;
   for (const std::string& path : paths) {
     const auto take = [&](const result<stat_t>& stat) {
-      const auto checked = owners.check_single(path, stat);
+      // Deleting a znode needs no permission on that znode.
+      if (!stat && code_of(stat) != errc::no_auth)
+        return reject(error(code_of(stat), "remove", path, stat.error().detail()));
+      const auto checked = users.check(znode_action::remove, path, stat.value_or(stat_t()));
       checked ? unused.push_back(path) : reject(checked);
     };
     if (window.admit()) with.async_exists(path, window.then<stat_t>(take));
@@ -206,21 +209,16 @@ int remove(const connection_settings& settings, client& with, removal_arguments 
     if (!removed)
       status = complain(removed.error(), has_children ? "use --recursive to delete its descendants too" : "");
   };
-  const std::set<std::string> trees_named =
-      given.recursive ? std::set(given.paths.begin(), given.paths.end()) : std::set<std::string>();
-  std::erase_if(given.paths, [&](const std::string& path) {
-    if (!is_config_piece(node_name(path)) || trees_named.contains(std::string(parent_path(path)))) return false;
-    const bool is_rejected = reject_config_store(with, path) != exit_status::ok;
-    if (is_rejected) status = exit_status::failure;
-    return is_rejected;
-  });
-  if (!given.recursive) given.paths = paths_not_in_use(with, given.paths, take);
+  if (!given.recursive) given.paths = paths_not_in_use(settings, with, given.paths, take);
   tree_removal trees(settings, with);
   for (const std::string& path : given.paths) {
     if (given.recursive) {
       const auto removed = trees.remove(path);
       const auto done = trees.done();
       if (given.force && code_of(removed) == errc::no_node && removed.error().path() == path) continue;
+      const auto contains_path = [&path](const auto& other) { return other != path && is_at_or_below(path, other); };
+      // A part of a recipe goes with the whole, which comes later.
+      if (code_of(removed) == errc::invalid_state && std::ranges::any_of(given.paths, contains_path)) continue;
       if (!removed) {
         status = complain(removed.error(),
                           done.empty() ? "" : fmt::format("{}, and left the rest of {}", done, printable(path)));

@@ -6,8 +6,7 @@
 #include <map>
 
 #include "cli/status/recognition.hpp"
-#include "recipes/common/queue/reservation_name.hpp"
-#include "recipes/semaphore/layout.hpp"
+#include "client/holder_names.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
@@ -21,11 +20,11 @@ class rival_search {
   result<void> run(holder_place place) {
     auto markers = own_.patterns_beside(others_than(recipes::lease_marker));
     if (!own_.own_pattern.empty()) markers.push_back(own_.own_pattern);
-    const auto leases = recipes::semaphore_layout::leases_of(own_.path);
+    const auto leases = join_path(own_.path, recipes::lease_directory);
     for (const auto& child : children_of(own_.path)) {
       const auto has = [&child](const std::string& marker) { return has_marker(child, marker); };
       if (std::any_of(markers.begin(), markers.end(), has)) {
-        if (place == holder_place::leases && (recipes::is_reservation(child) || is_live(child, "lock")))
+        if (place == holder_place::leases && (detail::holds_without_session(child) || is_live(child, "lock")))
           reject(child, "it belongs to a lock or an election, so give all processes --permits, or none");
       } else if (child == leases && place == holder_place::queue) {
         look_for_permits(leases);

@@ -74,18 +74,4 @@ bool may_be_config_index(const stat_t& stat) noexcept {
 
 bool is_config_index(std::string_view data) { return !data.empty() && recipes::parse_index(data).has_value(); }
 
-result<std::string> config_store_of(operations with, const std::string& path) {
-  std::string store(is_config_piece(node_name(path)) ? parent_path(path) : std::string_view(path));
-  const auto after_error = [](const error& problem) -> result<std::string> {
-    if (problem.code() == errc::no_node || problem.code() == errc::no_auth) return std::string();
-    return problem;
-  };
-  const auto stat = with.exists(store);
-  if (!stat) return after_error(stat.error());
-  if (!may_be_config_index(*stat)) return std::string();
-  const auto index = with.get(store);
-  if (!index) return after_error(index.error());
-  return is_config_index(index->data) ? store : std::string();
-}
-
 }  // namespace zkr::cli

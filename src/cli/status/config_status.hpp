@@ -40,8 +40,4 @@ struct config_history {
 [[nodiscard]] bool may_be_config_index(const stat_t& stat) noexcept;
 [[nodiscard]] bool is_config_index(std::string_view data);
 
-/// Returns the path of the store whose index or piece `path` is. Returns "" for other znodes, and for those that this client
-/// may not read: a store's publishers can read it, but other znodes may allow only writes.
-[[nodiscard]] result<std::string> config_store_of(operations with, const std::string& path);
-
 }  // namespace zkr::cli

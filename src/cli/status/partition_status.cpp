@@ -239,4 +239,9 @@ result<lock_status> read_group_owners(client& with, const std::string& path) {
   return found;
 }
 
+bool is_partition_group(client& with, const std::string& path, const call_options& wait) {
+  const auto config = with.get(join_path(path, group_paths::config), {}, wait);
+  return config && config->data.starts_with(recipes::partitions::config_prefix);
+}
+
 }  // namespace zkr::cli

@@ -28,6 +28,9 @@ struct group_status {
 /// Returns the number of restarts if the epoch znode of a partition shows a crash loop, and otherwise 0.
 [[nodiscard]] std::int64_t crash_loop_restarts(const node& epoch, std::int64_t now_ms);
 
+/// Whether `path` is a partition group, and this client may read its configuration.
+[[nodiscard]] bool is_partition_group(client& with, const std::string& path, const call_options& wait = {});
+
 /// @param map  A result of partition_admin::status().
 [[nodiscard]] result<group_status> read_group_status(client& with, const std::string& path, partition_map map);
 /// @param earlier  A map from a moment ago, or null. Moves are normal, so only those that both maps show are reported.

@@ -85,11 +85,21 @@ void judge_queue_damage(const std::string& path, const queue_status& queue, reci
 
 }  // namespace
 
-const std::vector<std::string_view>& queue_task_directories() {
-  static const recipes::tasks::layout at("");
-  static const std::vector<std::string_view> names{node_name(at.tasks), node_name(at.taken), node_name(at.later),
-                                                   node_name(at.dead)};
-  return names;
+bool is_work_queue(client& with, const std::string& path, const std::vector<std::string>& names) {
+  const auto has_child = [&names](const std::string& directory) {
+    return std::find(names.begin(), names.end(), node_name(directory)) != names.end();
+  };
+  const recipes::tasks::layout at(path);
+  if (!has_child(at.tasks) && !has_child(at.taken)) return false;
+  auto present = at.directories();
+  std::erase_if(present, [&](const std::string& one) { return !has_child(one); });
+  if (present.size() + 1 >= at.directories().size()) return true;
+  // Other applications use these names too, so the data decides.
+  const auto ends = read_small_nodes(with, {at.tasks, at.taken});
+  return ends && std::any_of(ends->begin(), ends->end(), [&at](const read_node& one) {
+           return one.path == at.tasks ? recipes::tasks::tail::parse(one.node.data).has_value()
+                                       : recipes::tasks::head::parse(one.node.data).has_value();
+         });
 }
 
 bool queue_status::is_damaged() const {

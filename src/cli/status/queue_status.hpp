@@ -30,8 +30,8 @@ struct queue_status {
   [[nodiscard]] std::int64_t stalled_ms(std::int64_t now_ms) const;
 };
 
-/// The names of the directories that store a queue's tasks and their states. The first two identify a queue.
-[[nodiscard]] const std::vector<std::string_view>& queue_task_directories();
+/// Whether `path`, whose children are `names`, is a work queue or a part of one.
+[[nodiscard]] bool is_work_queue(client& with, const std::string& path, const std::vector<std::string>& names);
 
 /// It lists no directory, so its cost does not depend on the number of tasks.
 [[nodiscard]] result<queue_status> read_queue_status(client& with, const std::string& path);

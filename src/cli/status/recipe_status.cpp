@@ -6,6 +6,7 @@
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/status/member_status.hpp"
+#include "recipes/claim_election/epoch_path.hpp"
 #include "recipes/partition_group/group_records.hpp"
 #include "recipes/work_queue/layout.hpp"
 
@@ -71,7 +72,11 @@ result<bool> take_claim(client& with, recipe_status& into) {
   const auto epoch = with.get(epoch_path);
   if (!epoch) return epoch.error();
   const auto leader = with.exists(into.path);
-  if (recognise_claim(into.path, leader ? &*leader : nullptr, epoch_path, *epoch) != certainty::certain) return false;
+  // A claim writes the epoch in the transaction that creates the leader's znode. zkrecipes also creates a guard below the epoch.
+  const auto guards = next_sequence_number(epoch->stat);
+  const bool counts_claims =
+      guards > 0 && (epoch->data == std::to_string(guards) || epoch->data == std::to_string(epoch->stat.version));
+  if (!counts_claims && !(leader && leader->czxid == epoch->stat.mzxid)) return false;
   auto found = read_contenders(with, into.path);
   if (found && found->recipe != into.recipe) return false;
   return take_contenders(into, std::move(found));

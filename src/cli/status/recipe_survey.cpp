@@ -17,6 +17,7 @@
 #include "cli/common/connection.hpp"
 #include "cli/status/member_status.hpp"
 #include "cli/status/znode_reads.hpp"
+#include "recipes/claim_election/epoch_path.hpp"
 #include "recipes/partition_group/group_records.hpp"
 #include "recipes/semaphore/layout.hpp"
 #include "recipes/work_queue/layout.hpp"

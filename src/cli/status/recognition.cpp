@@ -1,100 +1,23 @@
 #include "cli/status/recognition.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <cstdlib>
 #include <sstream>
 
-#include "cli/common/stat_text.hpp"
+#include "cli/bulk/request_window.hpp"
+#include "cli/common/server_clock.hpp"
 #include "cli/common/text.hpp"
-#include "cli/status/znode_reads.hpp"
-#include "recipes/common/queue/reservation_name.hpp"
-#include "recipes/partition_group/group_records.hpp"
-#include "recipes/semaphore/layout.hpp"
-#include "recipes/work_queue/layout.hpp"
+#include "core/subtree.hpp"
 #include "zkrecipes/path.hpp"
-#include "zkrecipes/recipes/kit/conditions.hpp"
-#include "zkrecipes/recipes/kit/sequence.hpp"
 
 namespace zkr::cli {
-
-using recipes::partitions::group_paths;
-
-bool has_marker(std::string_view path, std::string_view marker) {
-  return recipes::parse_sequence(node_name(path), marker).has_value();
-}
-
-bool is_reader(std::string_view path) {
-  return has_marker(path, recipes::reader_marker) || has_marker(path, recipes::kazoos_reader_marker);
-}
-
-bool is_kazoos(std::string_view path) {
-  return has_marker(path, recipes::kazoos_lock_marker) || has_marker(path, recipes::kazoos_reader_marker);
-}
-
-std::optional<std::int32_t> contender_number(std::string_view name) {
-  for (const auto marker : recipes::all_markers) {
-    const auto number = recipes::parse_sequence(name, marker);
-    if (!number) continue;
-    const auto before = name.substr(0, name.rfind(marker));
-    const bool is_hex = before.find_first_not_of("0123456789abcdef") == std::string_view::npos;
-    if (before.starts_with("_c_") || (is_hex && (before.empty() || before.size() == 32))) return number;
-  }
-  return std::nullopt;
-}
-
-certainty recognise_contender(std::string_view path) {
-  const auto has = [path](std::string_view marker) { return has_marker(path, marker); };
-  if (std::none_of(recipes::all_markers.begin(), recipes::all_markers.end(), has)) return certainty::no;
-  const bool is_misplaced =
-      has(recipes::lease_marker) && node_name(parent_path(path)) != recipes::semaphore_layout::leases;
-  return contender_number(node_name(path)) && !is_misplaced ? certainty::certain : certainty::possible;
-}
-
-std::string_view own_pattern_of(std::string_view path) {
-  const auto of_mutex = detail::own_pattern_in(node_name(path), recipes::mutex_marker);
-  return of_mutex.empty() ? detail::own_pattern_in(node_name(path), recipes::latch_marker) : of_mutex;
-}
-
-std::vector<std::string> with_own_patterns(std::vector<std::string> markers, const std::vector<std::string>& names) {
-  for (const auto& name : names) {
-    const auto pattern = own_pattern_of(name);
-    if (!pattern.empty() && std::find(markers.begin(), markers.end(), pattern) == markers.end())
-      markers.emplace_back(pattern);
-  }
-  return markers;
-}
-
-std::optional<std::string> stranger_pattern(std::string_view path) {
-  auto name = node_name(path);
-  if (name.size() < detail::sequence_width || is_reader(path) || is_handoff_request(name) ||
-      recipes::tree_guard::is_guard_name(name) ||
-      !recipes::parse_sequence(name.substr(name.size() - detail::sequence_width), ""))
-    return std::nullopt;
-  name.remove_suffix(detail::sequence_width);
-  // Digits belong to a UUID, a session or a host, which differs among the contenders.
-  if (const auto digit = name.find_last_of("0123456789"); digit != std::string_view::npos)
-    name.remove_prefix(std::min(name.find_first_not_of("abcdef", digit + 1), name.size()));
-  if (name.size() > 1 && name.front() == '-') name.remove_prefix(1);  // The pattern would look like an option.
-  return std::string(name);
-}
 
 std::string stranger_advice(const std::string& pattern) {
   if (pattern.empty()) return "no --extra-pattern can match that name, so keep its protocol and use zkr::lease_node";
   return "--extra-pattern " + shell_word(pattern) +
          " waits for it, and the manual's page on sharing locks says whether its owner would wait too";
-}
-
-bool is_step(std::string_view contender) { return recipes::is_reservation(parent_path(contender)); }
-
-std::string lock_of(std::string_view contender) {
-  constexpr std::string_view kazoos_suffix = "-__lock__";
-  auto path = parent_path(contender);
-  if (recipes::parse_sequence(node_name(contender), recipes::lease_marker) || is_step(contender)) {
-    path = parent_path(path);
-  } else if (path.ends_with(kazoos_suffix) && node_name(path) != kazoos_suffix) {
-    path.remove_suffix(kazoos_suffix.size());
-  }
-  return std::string(path);
 }
 
 std::vector<std::string> enclosing_holders() {
@@ -107,40 +30,68 @@ std::vector<std::string> enclosing_holders() {
   return all;
 }
 
-bool is_handoff_request(std::string_view name) {
-  return name.ends_with("_handoff") || name.find("_handoff-") != std::string_view::npos;
-}
-
-/// A claim writes the epoch in the transaction that creates the leader's znode. zkrecipes also creates a guard below the epoch.
-certainty recognise_claim(const std::string& path, const stat_t* leader, const std::string& epoch_path,
-                          const node& epoch) {
-  if (leader != nullptr && leader->czxid == epoch.stat.mzxid) return certainty::certain;
-  if (epoch_path != recipes::default_epoch_path(path)) return certainty::no;
-  const auto guards = next_sequence_number(epoch.stat);
-  const bool counts_claims = epoch.data == std::to_string(guards) || epoch.data == std::to_string(epoch.stat.version);
-  return guards > 0 && counts_claims ? certainty::certain : certainty::possible;
-}
-
-bool is_work_queue(client& with, const std::string& path, const std::vector<std::string>& names) {
-  const auto has_child = [&names](const std::string& directory) {
-    return std::find(names.begin(), names.end(), node_name(directory)) != names.end();
+reliance_check::reliance_check(operations on, const connection_settings* clock) : on_(std::move(on)) {
+  facts_.get = [this](const std::string& path) { return get(path); };
+  facts_.children = [this](const std::string& path, auto filter) -> const auto& { return children(path, filter); };
+  facts_.now_ms = [this, clock] {
+    if (!now_ms_) now_ms_ = clock != nullptr ? read_server_clock(*clock).value_or(0) : 0;
+    return *now_ms_;
   };
-  const recipes::tasks::layout at(path);
-  if (!has_child(at.tasks) && !has_child(at.taken)) return false;
-  auto present = at.directories();
-  std::erase_if(present, [&](const std::string& one) { return !has_child(one); });
-  if (present.size() + 1 >= at.directories().size()) return true;
-  // Other applications use these names too, so the data decides.
-  const auto ends = read_small_nodes(with, {at.tasks, at.taken});
-  return ends && std::any_of(ends->begin(), ends->end(), [&at](const read_node& one) {
-           return one.path == at.tasks ? recipes::tasks::tail::parse(one.node.data).has_value()
-                                       : recipes::tasks::head::parse(one.node.data).has_value();
-         });
 }
 
-bool is_partition_group(client& with, const std::string& path, const call_options& wait) {
-  const auto config = with.get(join_path(path, group_paths::config), {}, wait);
-  return config && config->data.starts_with(recipes::partitions::config_prefix);
+result<void> reliance_check::check(znode_action action, std::string_view path, const stat_t& stat,
+                                   std::string_view tree) {
+  const recipes::znode_question asked{action, facts_, path, stat, tree};
+  const auto answer = recipes::who_relies(asked);
+  if (!status_) {  // A later call has to read again.
+    nodes_.clear();
+    listings_.clear();
+    return std::exchange(status_, {});
+  }
+  if (!answer) return {};
+  const auto is_own = [path](const std::string& holder) { return detail::is_at_or_below(holder, path); };
+  if (asked.covers(answer->root) && std::ranges::any_of(enclosing_holders(), is_own)) return {};
+  return error(errc::invalid_state, action == znode_action::remove ? "remove" : "set", {},
+               fmt::format("{} {}", path, answer->text));
+}
+
+void reliance_check::add_ephemeral(std::string_view path) {
+  ephemerals_[std::string(parent_path(path))].emplace_back(node_name(path));
+}
+
+const node* reliance_check::get(const std::string& path) {
+  const auto [known, is_new] = nodes_.try_emplace(path);
+  if (is_new && status_) {
+    auto found = on_.get(path);
+    if (found || code_of(found) == errc::no_auth) {
+      known->second = std::move(found).value_or(node());
+    } else if (code_of(found) != errc::no_node) {
+      status_ = found.error();
+    }
+  }
+  return known->second ? &*known->second : nullptr;
+}
+
+const std::vector<std::string>& reliance_check::children(const std::string& path, recipes::name_filter filter) {
+  const auto [known, is_new] = listings_[path].try_emplace(filter);
+  auto& names = known->second;
+  if (!is_new) return names;
+  if (const auto given = ephemerals_.find(path); given != ephemerals_.end()) {
+    names = given->second;
+  } else if (auto listed = on_.children(path)) {
+    names = std::move(listed->names);
+  } else if (code_of(listed) != errc::no_node) {
+    status_ = listed.error();
+  }
+  std::erase_if(names, std::not_fn(filter));
+  return names;
+}
+
+result<void> check_overwrite(operations on, const std::string& path) {
+  const auto stat = on.exists(path);
+  if (code_of(stat) == errc::no_node) return {};
+  if (!stat && code_of(stat) != errc::no_auth) return stat.error();
+  return reliance_check(std::move(on)).check(znode_action::overwrite, path, stat.value_or(stat_t()));
 }
 
 }  // namespace zkr::cli

@@ -1,56 +1,56 @@
 #pragma once
 
-#include <optional>
+#include <map>
 #include <string>
 #include <vector>
 
-#include "recipes/claim_election/epoch_path.hpp"
-#include "recipes/common/queue/lock_markers.hpp"
-#include "zkrecipes/client.hpp"
+#include "cli/common/connection.hpp"
+#include "recipes/common/queue/contender_names.hpp"
+#include "recipes/common/reliance.hpp"
 
-// Decides whether znodes belong to a recipe. Their names and formats are defined beside each recipe.
+// Asks the recipes' layouts who relies on a znode, and reads what they need for the answer.
 namespace zkr::cli {
 
-/// A possible recipe is protected from deletion like a certain one, but causes no finding and no metric.
-enum class certainty { no, possible, certain };
+using namespace recipes::contender_names;
+using recipes::znode_action;
 
-/// A contender for a lock, a permit or a leadership is certain if zkrecipes, Curator, kazoo or the Go client names it so.
-[[nodiscard]] certainty recognise_contender(std::string_view path);
-[[nodiscard]] inline bool may_be_contender(std::string_view path) { return recognise_contender(path) != certainty::no; }
-[[nodiscard]] inline bool is_in_a_queue(std::string_view path) {
-  return recognise_contender(path) == certainty::certain;
-}
-/// The sequence number of a certain contender. Unset for similar names, such as "clock-0000000001".
-[[nodiscard]] std::optional<std::int32_t> contender_number(std::string_view name);
-[[nodiscard]] bool has_marker(std::string_view path, std::string_view marker);
-[[nodiscard]] bool is_reader(std::string_view path);
-/// An unreadable znode does not stop a holder of kazoo, and a waiter of kazoo would never learn of its deletion.
-[[nodiscard]] bool is_kazoos(std::string_view path);
-/// The `own_lock_pattern` of a contender, or an empty string.
-[[nodiscard]] std::string_view own_pattern_of(std::string_view path);
-/// Returns `markers`, followed by the other own patterns that occur in `names`.
-[[nodiscard]] std::vector<std::string> with_own_patterns(std::vector<std::string> markers,
-                                                         const std::vector<std::string>& names);
-/// For a sequential znode that is no known contender, returns the pattern that would match it and its like. The pattern is
-/// empty if only a unique ID, or nothing, precedes the number.
-[[nodiscard]] std::optional<std::string> stranger_pattern(std::string_view path);
 /// Says how to share a queue with the znodes that have this result of stranger_pattern().
 [[nodiscard]] std::string stranger_advice(const std::string& pattern);
-/// Whether a contender is the child of a reservation.
-[[nodiscard]] bool is_step(std::string_view contender);
-/// The path of the lock, semaphore or election of a contender. The waiters of a semaphore count as a lock of their own.
-[[nodiscard]] std::string lock_of(std::string_view contender);
 /// Returns the znodes of the holders whose COMMAND this process is a part of.
 [[nodiscard]] std::vector<std::string> enclosing_holders();
-/// Whether an ephemeral znode with this name belongs to the election beside it.
-[[nodiscard]] bool is_handoff_request(std::string_view name);
 
-/// Whether `epoch` counts the leaders of a claim election at `path`. `leader` is the stat of that znode, or null.
-[[nodiscard]] certainty recognise_claim(const std::string& path, const stat_t* leader, const std::string& epoch_path,
-                                        const node& epoch);
-/// Whether `path`, whose children are `names`, is a work queue or a part of one.
-[[nodiscard]] bool is_work_queue(client& with, const std::string& path, const std::vector<std::string>& names);
-/// Whether `path` is a partition group, and this client may read its configuration.
-[[nodiscard]] bool is_partition_group(client& with, const std::string& path, const call_options& wait = {});
+/// It reads each znode and each listing once, and changes nothing.
+class reliance_check {
+ public:
+  /// @param clock  The servers whose time shows that a reservation has expired. Without them, none has.
+  explicit reliance_check(operations on, const connection_settings* clock = nullptr);
+  reliance_check(const reliance_check&) = delete;
+  reliance_check& operator=(const reliance_check&) = delete;
+
+  /// The parameters are those of a znode_question. A command may delete a whole recipe under whose holder it runs.
+  /// @par Errors  invalid_state: the detail says who relies on the znode, and names a way out. Also the errors of requests.
+  [[nodiscard]] result<void> check(znode_action action, std::string_view path, const stat_t& stat,
+                                   std::string_view tree = {});
+  /// Spares the listing of the parent. Call it for all ephemeral children of that parent, or for none.
+  void add_ephemeral(std::string_view path);
+  /// See znode_facts::get.
+  [[nodiscard]] const node* get(const std::string& path);
+  /// The first error of a request.
+  [[nodiscard]] const result<void>& status() const noexcept { return status_; }
+
+ private:
+  const std::vector<std::string>& children(const std::string& path, recipes::name_filter filter);
+
+  operations on_;
+  recipes::znode_facts facts_;
+  std::map<std::string, std::optional<node>> nodes_;
+  std::map<std::string, std::vector<std::string>> ephemerals_;
+  std::map<std::string, std::map<recipes::name_filter, std::vector<std::string>>> listings_;
+  std::optional<std::int64_t> now_ms_;
+  result<void> status_;
+};
+
+/// Like reliance_check::check(), for new data in a single znode.
+[[nodiscard]] result<void> check_overwrite(operations on, const std::string& path);
 
 }  // namespace zkr::cli

@@ -118,6 +118,7 @@ std::optional<int> make_nodes(importer& work, const copy_wishes& how, const copy
                                                  purpose.exist, work.first_in_the_way(), purpose.ways));
   }
   auto checked = work.check_lock_parents();
+  if (checked) checked = check_target_reliance(work);
   if (checked) checked = check_queue_merges(work);
   if (checked) checked = check_store_overwrites(work);
   if (checked) checked = check_open_znodes(work);

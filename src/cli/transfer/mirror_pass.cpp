@@ -7,6 +7,7 @@
 #include "cli/common/signals.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/transfer/open_znodes.hpp"
+#include "cli/transfer/recipe_merges.hpp"
 #include "cli/transfer/source_checks.hpp"
 #include "zkrecipes/path.hpp"
 
@@ -74,6 +75,7 @@ result<void> mirror_pass::compare(bool may_empty) {
 
 result<void> mirror_pass::check() {
   if (auto checked = work_->check_lock_parents(); !checked) return checked;
+  if (auto checked = check_target_reliance(*work_, surplus_); !checked) return checked;
   return check_counters_and_tokens(*work_, counters_);
 }
 

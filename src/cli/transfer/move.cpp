@@ -8,13 +8,13 @@
 #include "cli/common/exit_status.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
+#include "cli/status/recognition.hpp"
 #include "cli/transfer/copy_commands.hpp"
 #include "cli/transfer/guarded_removal.hpp"
 #include "cli/transfer/live_tree.hpp"
 #include "cli/transfer/move_permissions.hpp"
 #include "cli/transfer/recipe_merges.hpp"
 #include "cli/transfer/source_checks.hpp"
-#include "cli/trees/config_guard.hpp"
 
 // `zkr mv`: a copy, a check that neither end has changed, and then the deletion of the source.
 namespace zkr::cli {
@@ -173,19 +173,15 @@ std::optional<int> write_copies(tree_end& to, live_tree& tree, const copy_wishes
 std::optional<int> copy_unchanged(tree_ends& ends, const copy_wishes& how, std::vector<seen_node>& sources,
                                   move_facts& facts, progress& shown) {
   auto& [from, to] = ends;
-  if (is_config_piece(node_name(from.path))) {
-    if (const int status = reject_config_store(from.session, from.path); status != exit_status::ok) return status;
-  }
   auto nodes = list_for_move(from, !how.dry_run, shown);
   if (!nodes) return shown.fail(nodes.error());
-  const auto ephemeral = std::find_if(nodes->begin(), nodes->end(),
-                                      [](const tree_node& one) { return counts_as_ephemeral(one.path, one.stat); });
-  if (ephemeral != nodes->end()) {
+  reliance_check users(from.session);
+  for (const tree_node& one : *nodes) {
+    const auto checked = users.check(znode_action::remove, one.path, one.stat, from.path);
+    if (!checked) return stop_before_writing(to_move.verb, checked.error(), shown);
+    if (!counts_as_ephemeral(one.path, one.stat)) continue;
     shown.end();
-    return refuse_copy(
-        "mv", ephemeral->path + (ephemeral->stat.ephemeral_owner != 0
-                                     ? " is an ephemeral znode, which belongs to its session and cannot be moved"
-                                     : " is a reservation, which cannot be moved; release it first"));
+    return refuse_copy("mv", one.path + " is an ephemeral znode, which belongs to its session and cannot be moved");
   }
   auto tree = live_tree::open(from.session, *std::move(nodes), from.path, to.path, live_tree::kinds::lasting, shown);
   if (!tree) return shown.fail(tree.error());

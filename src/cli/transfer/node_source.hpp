@@ -10,14 +10,11 @@
 
 #include "cli/common/acl_text.hpp"
 #include "cli/trees/node_line.hpp"
-#include "recipes/common/queue/reservation_name.hpp"
+#include "client/holder_names.hpp"
 
 namespace zkr::cli {
 
-/// Whether the commands that copy treat a znode as ephemeral. The copy of a reservation would lock the copy of its lock.
-[[nodiscard]] inline bool counts_as_ephemeral(std::string_view path, const stat_t& stat) {
-  return stat.ephemeral_owner != 0 || recipes::is_in_reservation(path);
-}
+using detail::counts_as_ephemeral;
 
 /// Nodes that are to be made somewhere, parents first. Their paths are held in memory, and what they hold comes when it is
 /// asked for.

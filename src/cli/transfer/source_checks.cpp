@@ -3,56 +3,27 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <map>
 #include <vector>
 
-#include "cli/status/config_status.hpp"
 #include "cli/status/job_status.hpp"
-#include "cli/status/queue_status.hpp"
+#include "cli/status/recognition.hpp"
 #include "cli/transfer/copying.hpp"
 #include "cli/transfer/node_source.hpp"
 #include "cli/trees/tree_changes.hpp"
 #include "cli/trees/tree_listing.hpp"
-#include "recipes/partition_group/group_records.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
-namespace {
-
-using recipes::partitions::group_paths;
-
-/// A recipe whose state is spread over the children `parts` and their children. The first two parts identify it.
-struct spread_recipe {
-  std::string_view name;
-  std::vector<std::string_view> parts;
-};
-
-}  // namespace
 
 std::string torn_recipe(const live_tree& tree, const live_tree::change& changed) {
-  static const std::array spread_recipes{
-      spread_recipe{"work queue", queue_task_directories()},
-      spread_recipe{"partition group", {group_paths::stored.begin(), group_paths::stored.end()}},
-  };
-  const auto& entries = tree.entries();
-  const auto describe = [&tree](std::string_view recipe, std::size_t top) {
-    return fmt::format("the {} {}", recipe, tree.source_path(top));
-  };
-  if (changed.data_start.starts_with("zkr-config ")) return describe("configuration store", changed.which);
-  std::size_t part = changed.which;
-  for (int level = 0; level < 2 && entries[part].parent != node_source::no_parent; ++level) {
-    const std::size_t top = entries[part].parent;
-    const auto name = node_name(entries[part].path);
-    if (is_config_piece(name)) return describe("configuration store", top);
-    const auto has = [&](std::string_view child) { return tree.find(join_path(entries[top].path, child)).has_value(); };
-    for (const auto& [recipe, parts] : spread_recipes) {
-      const bool is_part = std::find(parts.begin(), parts.end(), name) != parts.end();
-      if (is_part && has(parts[0]) && has(parts[1])) return describe(recipe, top);
-    }
-    part = top;
-  }
-  return {};
+  const std::string& path = tree.entries()[changed.which].path;
+  const node own{changed.data_start, {}};
+  const node other{};
+  const auto get = [&](const std::string& one) { return one == path ? &own : tree.find(one) ? &other : nullptr; };
+  const auto whole = recipes::who_relies({znode_action::copy, {get}, path});
+  const auto root = whole ? tree.find(whole->root) : std::nullopt;
+  return root ? fmt::format("the {} {}", whole->text, tree.source_path(*root)) : "";
 }
 
 result<void> check_copied_source(const tree_end& from, live_tree& tree, std::string_view verb) {

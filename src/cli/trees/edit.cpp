@@ -13,7 +13,7 @@
 #include "cli/common/text.hpp"
 #include "cli/files/temporary_directory.hpp"
 #include "cli/run/command_loop.hpp"
-#include "cli/trees/config_guard.hpp"
+#include "cli/status/recognition.hpp"
 #include "cli/trees/tree_commands.hpp"
 #include "core/files/whole_file.hpp"
 #include "core/saved_text.hpp"
@@ -96,7 +96,7 @@ class editor_loop final : public command_loop {
     auto found = client_.get(path_);
     if (!found) return complain(found.error());
     before = *std::move(found);
-    if (const int status = reject_config_store(client_, path_); status != exit_status::ok) return status;
+    if (const auto checked = check_overwrite(client_, path_); !checked) return complain(checked.error());
     client_.close();
     if (!file.write(path_, before.data))
       return exit_with(exit_status::failure, "cannot write {}: {}", printable(file.name()), std::strerror(errno));

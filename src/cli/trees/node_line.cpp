@@ -150,11 +150,6 @@ bool comes_before(std::string_view path, std::string_view other) noexcept {
                                       [](char a, char b) { return rank_in_path(a) < rank_in_path(b); });
 }
 
-bool is_at_or_below(std::string_view path, std::string_view top) noexcept {
-  if (top == "/") return true;
-  return path.starts_with(top) && (path.size() == top.size() || path[top.size()] == '/');
-}
-
 bool is_of_server(std::string_view path) noexcept {
   return path == "/zookeeper" || path == "/zookeeper/config" || path == "/zookeeper/quota";
 }

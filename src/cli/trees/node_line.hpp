@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "core/subtree.hpp"
 #include "zkrecipes/create_options.hpp"
 #include "zkrecipes/result.hpp"
 
@@ -32,7 +33,7 @@ struct exported_node {
 /// The order of an export: parents before their children, siblings by name.
 [[nodiscard]] bool comes_before(std::string_view path, std::string_view other) noexcept;
 /// Whether a path is `top`, or leads through it.
-[[nodiscard]] bool is_at_or_below(std::string_view path, std::string_view top) noexcept;
+using detail::is_at_or_below;
 /// Whether every server creates this znode for itself. The path must include any chroot.
 [[nodiscard]] bool is_of_server(std::string_view path) noexcept;
 

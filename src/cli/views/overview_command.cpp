@@ -59,7 +59,8 @@ struct overview_request {
     // An election whose candidates have all left is an empty znode that has had children.
     if (const auto stat = with.exists(path); stat && stat->num_children == 0 && stat->cversion != 0) {
       found.findings.push_back({recipe_level::problem, "missing", path, "all processes have left",
-                                "if this is an election without candidates, start one"});
+                                "if this is an election without candidates, start one; to monitor a lock that may be "
+                                "idle, give its parent as PATH"});
     } else {
       found.findings.push_back(
           {recipe_level::warning, "unused", path, "no recipe is in use here", "if one should be, start its processes"});

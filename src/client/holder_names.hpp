@@ -1,0 +1,42 @@
+#pragma once
+
+#include <algorithm>
+#include <string_view>
+
+#include "zkrecipes/path.hpp"
+#include "zkrecipes/stat.hpp"
+
+// The persistent znodes on which a holder relies, as far as their paths show it. recipes/common/reliance.hpp has the rest.
+namespace zkr::detail {
+
+inline constexpr std::size_t contender_label_at = std::string_view("_c_00000000-0000-0000-0000-000000000000-").size();
+inline constexpr std::string_view reservation_word = "for-";
+
+/// Returns what follows the UUID in the name of a contender, or an empty string.
+[[nodiscard]] inline std::string_view after_uuid(std::string_view name) {
+  return name.starts_with("_c_") && name.size() > contender_label_at ? name.substr(contender_label_at) : "";
+}
+
+/// Whether the znode holds a lock without a session, as a reservation does, or is below such a znode.
+[[nodiscard]] inline bool holds_without_session(std::string_view path) {
+  if (path.find("/_c_") == std::string_view::npos) return false;
+  for (; path.size() > 1; path = parent_path(path)) {
+    const auto label = after_uuid(node_name(path));
+    if (label.starts_with(reservation_word) && label.find("-lock-") != std::string_view::npos) return true;
+  }
+  return false;
+}
+
+/// Whether the znode belongs to a process, and not to the stored data. The copy of a reservation would lock the copy of its lock.
+[[nodiscard]] inline bool counts_as_ephemeral(std::string_view path, const stat_t& stat) {
+  return stat.ephemeral_owner != 0 || holds_without_session(path);
+}
+
+/// Whether the path ends like that of a task's claim: `taken/<ID>-<attempt>-<serial>-<16 hexadecimal digits>`.
+[[nodiscard]] inline bool may_be_task_claim(std::string_view path) {
+  const auto name = node_name(path);
+  return node_name(parent_path(path)) == "taken" && std::count(name.begin(), name.end(), '-') == 3 &&
+         name.size() - name.rfind('-') == 17 && name.find_first_not_of("-0123456789abcdef") == std::string_view::npos;
+}
+
+}  // namespace zkr::detail

@@ -67,7 +67,7 @@ class contenders_test(operators_test):
 
     def create_all(self, session, paths, flags=EPHEMERAL_SEQUENTIAL):
         """Returns the paths that the server has created."""
-        replies = session.call_all([create(path, "host-1", flags=flags) for path in paths])
+        replies = session.call_all([create(path, "host-1" if flags else "", flags=flags) for path in paths])
         self.assertEqual([code for code, _ in replies], [0] * len(paths))
         return [body[4:].decode() for _, body in replies]
 

@@ -257,7 +257,7 @@ class ways_out(scenes):
 
     def test_a_task_and_a_step_can_delete_their_own_tree(self):
         self.task("/app/q")
-        self.zkr("queue", "work", "/app/q", "--max-tasks", "1", "-c", f"'{TOOL}' rm $ZKR_NODE; echo $? >{self.folder}/status")
+        self.zkr("queue", "work", "/app/q", "--max-tasks", "1", "--", "sh", "-c", f"'{TOOL}' rm $ZKR_NODE; echo $? >{self.folder}/status")
         self.assertEqual((self.folder / "status").read_text(), "1\n")
         self.task("/app/q")
         self.processes.append(self.elect("work", "/app/q", "--", TOOL, "rm", "-r", "/app", verb="queue"))

@@ -11,6 +11,7 @@
 #include "cli/transfer/copy_commands.hpp"
 #include "cli/transfer/live_tree.hpp"
 #include "cli/transfer/open_znodes.hpp"
+#include "cli/transfer/recipe_merges.hpp"
 #include "cli/transfer/source_checks.hpp"
 #include "zkrecipes/path.hpp"
 
@@ -116,6 +117,7 @@ result<void> mirror_pass::compare(const std::string& top) {
 
 result<void> mirror_pass::check() {
   if (auto checked = work_->check_lock_parents(); !checked) return checked;
+  if (auto checked = check_target_reliance(*work_, surplus_); !checked) return checked;
   return check_counters_and_tokens(*work_, asked_.counters);
 }
 

@@ -2,15 +2,12 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <map>
 #include <vector>
 
 #include "cli/status/job_status.hpp"
 #include "cli/status/recognition.hpp"
 #include "cli/transfer/copying.hpp"
 #include "cli/transfer/node_source.hpp"
-#include "cli/trees/tree_changes.hpp"
 #include "cli/trees/tree_listing.hpp"
 #include "zkrecipes/path.hpp"
 
@@ -73,49 +70,6 @@ void warn_about_quotas(const tree_end& from, std::string_view verb) {
                                       "in {}",
                                       parent_path(one.path).substr(quotas.size()), one.path));
   }
-}
-
-// Every change after `before` has a zxid above `before.as_of`. A difference without such a zxid is not the work of a client.
-result<std::string> find_lost_data(operations on, const tree_snapshot& before, const tree_snapshot& now) {
-  if (now.as_of < before.as_of || !now.root) return now.path;
-  // A cache compares zxids, and a start-up script gets the same ones again from servers that were wiped.
-  const auto top = on.exists(now.path);
-  if (!top) return top.error().code() == errc::no_node ? result<std::string>(now.path) : top.error();
-  if (top->ctime != before.root->node->stat.ctime) return now.path;
-  std::string lost;
-  std::map<std::string, std::int64_t> shrunk;  // Each parent, and a zxid at which it still had its missing children.
-  for_each_change(before, now, [&](const std::string& path, const cached_node* was, const cached_node* is) {
-    if (is == nullptr) {
-      if (now.find(parent_path(path)) == nullptr) return;
-      std::int64_t& zxid = shrunk[std::string(parent_path(path))];
-      zxid = std::max({zxid, before.as_of, was->node->stat.mzxid});
-      return;
-    }
-    const stat_t& stat = is->node->stat;
-    const stat_t old = was == nullptr ? stat_t() : was->node->stat;
-    const bool is_new = was == nullptr || stat.czxid != old.czxid || stat.ctime != old.ctime;
-    const std::int64_t known = std::max(before.as_of, old.mzxid);
-    const bool has_same_data = stat.mzxid == old.mzxid && stat.mtime == old.mtime;
-    const bool has_newer_data = stat.mzxid > known && stat.version > old.version;
-    const bool is_plausible = is_new ? stat.czxid > known && path != now.path
-                                     : (has_same_data || has_newer_data) && stat.aversion >= old.aversion;
-    if (!is_plausible && lost.empty()) lost = path;
-  });
-  if (!lost.empty()) return lost;
-  for (const auto& [path, zxid] : shrunk) {
-    const auto found = on.exists(path);  // A cache does not refresh the stat of a znode whose children change.
-    if (!found && found.error().code() != errc::no_node) return found.error();
-    if (found && found->pzxid <= zxid) return path;
-  }
-  return lost;
-}
-
-std::string find_replaced_data(const tree_snapshot& before, const tree_snapshot& now) {
-  std::string first;
-  for_each_change(before, now, [&first](const std::string& path, const cached_node* was, const cached_node*) {
-    if (first.empty() && was != nullptr && !counts_as_ephemeral(path, was->node->stat)) first = path;
-  });
-  return first;
 }
 
 }  // namespace zkr::cli

@@ -1,13 +1,11 @@
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "cli/transfer/live_tree.hpp"
 #include "cli/transfer/location.hpp"
-#include "zkrecipes/recipes/cached_tree.hpp"
 
 // What can be wrong with a copy although every znode was copied correctly.
 namespace zkr::cli {
@@ -24,12 +22,5 @@ namespace zkr::cli {
 
 /// Prints a warning if a quota applies to the source or one of its descendants. Quotas are stored by path, in /zookeeper.
 void warn_about_quotas(const tree_end& from, std::string_view verb);
-
-/// Returns a znode which shows that the servers have lost data between two snapshots, or "" if there is none. A top znode that
-/// was recreated counts too, so compare only snapshots that have an outage between them.
-[[nodiscard]] result<std::string> find_lost_data(operations on, const tree_snapshot& before, const tree_snapshot& now);
-
-/// Returns a persistent znode of `before` that `now` lacks or has in another state, or "" if there is none.
-[[nodiscard]] std::string find_replaced_data(const tree_snapshot& before, const tree_snapshot& now);
 
 }  // namespace zkr::cli

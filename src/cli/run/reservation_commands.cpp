@@ -93,7 +93,7 @@ int make_reservation(const client& with, const connection_settings& connection, 
                      const call_options& wait) {
   const blockers others{given.path, [&given](auto znode) { return !is_step_of(znode, given.id); }};
   const call_options briefly{.timeout = std::min(connection.timeout.value_or(default_timeout), default_timeout)};
-  int status = choose_acl(with, given.acl, {.directory = given.path, .relied_on = {given.path}}, briefly);
+  int status = choose_acl(with, connection, given.acl, {.directory = given.path, .relied_on = {given.path}}, briefly);
   if (status == exit_status::ok) status = check_nesting(with, others, given.resource(), given, connection);
   if (status != exit_status::ok) return status;
   // A check after the reservation would leave it behind if it failed.

@@ -206,8 +206,8 @@ std::optional<reliance> queue_part_reliance(const znode_question& asked, std::st
     const auto has = [&](const std::string& one) {
       return asked.facts.get(join_path(root, node_name(one))) != nullptr;
     };
-    if (!stores_tasks || !has(names.tasks) || !has(names.taken) || !has(names.later) || !has(names.dead))
-      return std::nullopt;
+    if (!stores_tasks || !has(names.tasks) || !has(names.taken)) return std::nullopt;
+    if (asked.action == znode_action::merge && (!has(names.later) || !has(names.dead))) return std::nullopt;
     return reliance{root, "work queue", is_child && name == names.tasks};
   }
   const bool removes = asked.action == znode_action::remove;

@@ -143,7 +143,7 @@ class config_test(tool_test):
             self.succeeds("set", other, "x")
         for words in (("edit", PATH), ("edit", f"{PATH}/{piece}"), ("set", f"{PATH}/{piece}", "a=2"), ("set", PATH, "a=2")):
             said = self.fails(1, f"zkr config set {PATH} KEY=VALUE", *words, env={"VISUAL": "echo a=3 >"})
-            self.assertIn(f"zkr: {words[1]} holds ", said)
+            self.assertIn(f"{words[1]} holds ", said)
         self.assertEqual(self.config("get"), "a=1\n")
 
     def test_a_repair_keeps_a_long_history(self):

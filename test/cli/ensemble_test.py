@@ -392,7 +392,7 @@ class servers(ensemble_test):
 
     def test_a_member_that_cannot_run_is_reported_with_its_log(self):
         (self.folder / "member-2/data/myid").write_text("7\n")
-        done = self.ensemble("start")
+        done = self.ensemble("start", "--new")  # Server 2 now seems to be on another host.
         self.assertEqual(done.returncode, 1)
         self.assertIn("a server has exited; see", done.stderr)
         self.assertIn("member-*/log", done.stderr)

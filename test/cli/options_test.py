@@ -49,7 +49,7 @@ MODES = {
     "elect /p --observe --once": "--claim --own-pattern --extra-pattern",
     f"register /r/p data {SHOW}": "--no-wait --stop-signal --check",
     f"register /p --service s {SHOW}": "--no-wait --stop-signal --check",
-    f"shard /p --count 1 {SHOW}": "--weight --restart --drain-timeout --restart-grace --crash-grace --id-wait --stop-signal",
+    f"shard /p --count 1 {SHOW}": "--weight --restart --drain-timeout --restart-grace --crash-grace --checkpoint-every --id-wait --stop-signal",
     f"queue work /q --until-empty {SHOW}": "--attempts --retry-delay --max-retry-delay --time-limit --dead-letter-status --acl --stop-signal",
     "cron /p '@every 1s' -- sh -c 'echo up; exec sleep infinity' &": JOB + SHARING + " --own-pattern --time-zone --missed --id --events --session-file --stop-signal",
     "server --print-config --port 0": "--faults --log-level --tls-client-auth",

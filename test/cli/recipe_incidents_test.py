@@ -96,7 +96,7 @@ class incidents(fleet_test):
         self.succeeds("register", "/now/brokers/ids/1", "data", "--", "true")
         self.make_dead_letter("/now/poisoned")
         self.succeeds("queue", "put", "/now/damaged", "a")
-        delete_unasked(self.servers, "/now/damaged/later")
+        delete_unasked(self.env["ZKR_SERVERS"], "/now/damaged/later")
 
         self.succeeds("lock", "/later/overdue", "--schedule", "@every 24h", "--", "true")
         self.run_in_background("lock", "/later/hanging", "--schedule", "@every 24h", "--", "sleep", "600")

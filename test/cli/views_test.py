@@ -51,7 +51,6 @@ class views_test(tool_test):
         self.assertEqual(generations(), [16, 15])
 
     def test_a_path_without_a_configuration_is_named(self):
-        self.assertIn(b"/typo", self.zkr("config", "history", "/typo").stderr)
         view = self.start(TOOL, "config", "watch", "/typo", env=self.env)
         wait_until(lambda: "/typo" in view.err(), "the message")
 

@@ -18,10 +18,15 @@ struct lock_owner {
   held_lock lock = {};
 };
 
-// The session timeout is the default, and the ticks are short enough for a lock to outlast a stalled leader.
+// The session timeout is the default, and the servers have the settings of `zkr ensemble init`.
 TEST(load_balancer, no_lock_is_at_risk_while_each_server_is_frozen_in_turn) {
   for (std::uint64_t seed = 1; seed <= 3; ++seed) {
-    simulation world({.seed = seed, .servers = 3, .sync_limit = 3, .tick_time = 1s, .load_balancer = true});
+    simulation world({.seed = seed,
+                      .servers = 3,
+                      .sync_limit = 3,
+                      .tick_time = 1s,
+                      .load_balancer = true,
+                      .max_session_timeout = 40s});
     std::deque<lock_owner> owners;
     for (int i = 0; i < 4; ++i) {
       auto& one = owners.emplace_back(lock_owner{world.add_process().connect().value()});

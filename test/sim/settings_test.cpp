@@ -282,8 +282,8 @@ TEST(tick_check, does_not_delay_a_session_of_four_seconds) {
 /// The first lease of an idle client rests on an old request.
 TEST(drawn_settings, a_healthy_holder_is_not_at_risk_however_long_its_client_was_idle) {
   for (const bool has_mutex : {false, true}) {
-    for (const time_limit& warning : {time_limit(), time_limit(6s)}) {
-      for (duration idle = 0s; idle < 45s; idle += 370ms) {
+    for (const time_limit& warning : {time_limit(), time_limit(12s)}) {
+      for (duration idle = 0s; idle < 90s; idle += 740ms) {
         simulation world({.tick_time = 2s});
         auto zk = world.add_process().connect({.warn_before = warning}).value();
         std::optional<mutex> lock;
@@ -293,8 +293,8 @@ TEST(drawn_settings, a_healthy_holder_is_not_at_risk_however_long_its_client_was
         std::shared_ptr<grant> held;
         lock->async_acquire(
             [&](auto got) { held = std::make_shared<std::decay_t<decltype(*got)>>(std::move(got).value()); });
-        ASSERT_TRUE(world.run_until([&] { return held != nullptr; }, has_mutex ? 100ms : 5200ms));
-        EXPECT_FALSE(world.run_until([risk = held->at_risk()] { return risk.stop_requested(); }, 20s))
+        ASSERT_TRUE(world.run_until([&] { return held != nullptr; }, has_mutex ? 100ms : 10200ms));
+        EXPECT_FALSE(world.run_until([risk = held->at_risk()] { return risk.stop_requested(); }, 40s))
             << "idle for " << idle / 1ms << " ms, mutex " << has_mutex << ", warning " << warning.has_value();
       }
     }

@@ -146,7 +146,7 @@ int init(const ensemble_request& asked) {
   if (asked.tls) {
     text += fmt::format(
         "The servers accept only TLS with a client certificate. To connect, set these variables:\n"
-        "export ZKR_SERVERS={} ZKR_TLS_CA_FILE={} ZKR_TLS_CERTIFICATE_FILE={}\n",
+        "export ZKR_SERVERS={} ZKR_TLS_CA_FILE={} ZKR_TLS_CERTIFICATE_FILE={} ZKR_DEFAULT_ACL=creator\n",
         servers, shell_word(plan.trust_store.string()), shell_word((certificates / "client.pem").string()));
   }
   if (asked.members % 2 == 0) {

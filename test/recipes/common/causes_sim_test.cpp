@@ -172,7 +172,7 @@ TEST_F(grant_causes, a_release_keeps_the_cause_of_a_warning) {
 }
 
 TEST_F(grant_causes, a_stop_is_a_signal_and_limits_the_remaining_time_at_once) {
-  run();
+  run(leader_election(zk, {.path = "/e", .stop_grace = 1s}));
   ASSERT_GT(lead.remaining(), 3s);
   stop.request_stop();
   EXPECT_EQ(lead.remaining(), 1s);
@@ -183,7 +183,7 @@ TEST_F(grant_causes, a_stop_is_a_signal_and_limits_the_remaining_time_at_once) {
 
 TEST_F(grant_causes, a_timeout_is_a_time_limit_and_limits_the_remaining_time_in_advance) {
   const auto end = world.now() + 3s;
-  run(leader_election(zk, {.path = "/e"}), 2s);
+  run(leader_election(zk, {.path = "/e", .stop_grace = 1s}), 2s);
   EXPECT_EQ(lead.valid_until(), end);
   ASSERT_EQ(cause_at(lead.at_risk()), grant_cause::time_limit);
   world.run_for(500ms);

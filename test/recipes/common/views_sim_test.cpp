@@ -252,7 +252,7 @@ TEST_P(views, say_that_they_are_cut_off_and_catch_up_afterwards) {
     for (const auto outage : {0s, 60s}) {
       in.world.run_for(5s);
       in.process.cut();
-      EXPECT_TRUE(in.world.run_until([&] { return !in.is_fresh(); }, 20s));
+      EXPECT_TRUE(in.world.run_until([&] { return !in.is_fresh(); }, in.zk.session().timeout));
       in.world.run_for(outage);
       EXPECT_EQ(in.shown.number, in.written);
       in.process.heal();

@@ -168,7 +168,8 @@ class native_session final : public std::enable_shared_from_this<native_session>
   // Only the scheduler's thread uses the rest.
   std::vector<link> overdue_;  // abandoned attempts, which stay open only to show whether their servers are slow
   bool was_ever_ready_ = false;
-  bool has_paused_ = false;  // since the last connection; further rounds are not logged
+  bool has_paused_ = false;      // since the last connection; further rounds are not logged
+  bool has_logged_tls_ = false;  // a TLS failure of those further rounds
   scheduler::timer timer_ = 0;
   std::uint64_t timer_generation_ = 0;
   // These handlers may own the session. The timer of the phase `closing` owns them, so a scheduler that ends frees them.

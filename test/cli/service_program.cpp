@@ -24,7 +24,7 @@ zkr::result<void> serve(const std::string& what, const std::stop_token& stop) {
   if (what == "nests") _exit(10 + zkr::run_service([](const std::stop_token&) { return zkr::result<void>(); }));
   if (what == "forks") {
     const pid_t child = fork();
-    while (child == 0) pause();
+    if (child == 0) _exit(pause());
     kill(child, SIGTERM);
     int status = 0;
     waitpid(child, &status, 0);
@@ -37,7 +37,7 @@ zkr::result<void> serve(const std::string& what, const std::stop_token& stop) {
   std::cout << "ready" << std::endl;
   stopped.get_future().wait();
   if (what == "hangs") await_line();
-  const zkr::result<void> end = zkr::error(what == "fails" ? zkr::errc::io_error : zkr::errc::cancelled, "run");
+  zkr::result<void> end = zkr::error(what == "fails" ? zkr::errc::io_error : zkr::errc::cancelled, "run");
   if (what == "throws_cancelled") end.value();
   return end;
 }

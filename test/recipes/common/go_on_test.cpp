@@ -50,7 +50,7 @@ void expect_a_stop_to_wake(Recipe recipe) {
 
 struct sleeping_holders : server_fixture<::testing::Test> {
   sleeping_holders() : server_fixture({.tick_time = 2s}) {}
-  held_lock lock(const char* path) { return mutex(zk, {.path = path}).acquire().value(); }
+  [[nodiscard]] held_lock lock(const char* path) const { return mutex(zk, {.path = path}).acquire().value(); }
 
   client zk = connect();
 };

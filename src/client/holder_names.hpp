@@ -27,9 +27,22 @@ inline constexpr std::string_view reservation_word = "for-";
   return false;
 }
 
-/// Whether the znode belongs to a process, and not to the stored data. The copy of a reservation would lock the copy of its lock.
+/// The two children of a paused election. recipes/leader_election/pause_layout.hpp has the details.
+inline constexpr std::string_view pause_flag = "0-pause__lock__0000000000";
+inline constexpr std::string_view pause_record_word = "pause-";
+inline constexpr std::size_t pause_key_at = std::string_view("pause-00000000-0000-0000-0000-000000000000").size();
+
+/// Whether the znode is the flag or the record of a pause.
+[[nodiscard]] inline bool belongs_to_pause(std::string_view path) {
+  const auto name = node_name(path);
+  return name == pause_flag || (name.starts_with(pause_record_word) && name.find("-id") == pause_key_at &&
+                                (name.ends_with('s') || name.ends_with("-never")));
+}
+
+/// Whether the znode belongs to a process, and not to the stored data. The copy of a reservation would lock the copy of its lock,
+/// and the copy of a pause would stop the copy of its election.
 [[nodiscard]] inline bool counts_as_ephemeral(std::string_view path, const stat_t& stat) {
-  return stat.ephemeral_owner != 0 || holds_without_session(path);
+  return stat.ephemeral_owner != 0 || holds_without_session(path) || belongs_to_pause(path);
 }
 
 /// Whether the path ends like that of a task's claim: `taken/<ID>-<attempt>-<serial>-<16 hexadecimal digits>`.

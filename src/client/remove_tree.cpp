@@ -197,6 +197,8 @@ class tree_remover final : public detail::compound<void> {
     }
     if (detail::holds_without_session(znode))
       return "the znode is a reservation, which holds its lock; call mutex::release_reserved or run zkr break";
+    if (detail::belongs_to_pause(znode))
+      return "the znode belongs to the pause of an election; call leader_election::resume or run zkr resume";
     // In a whole queue, the znode of the worker shows whether the claim is in use.
     if (detail::may_be_task_claim(znode) && path().size() >= parent_path(znode).size())
       return "the znode is the claim of a task, which may be running; delete the whole queue";

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "client/holder_names.hpp"
 #include "core/shell_word.hpp"
 #include "recipes/common/queue/reservation_name.hpp"
 #include "recipes/common/reliance.hpp"
@@ -37,6 +38,7 @@ std::optional<std::int32_t> contender_number(std::string_view name) {
 }
 
 bool may_be_contender(std::string_view path) {
+  if (zkr::detail::belongs_to_pause(path)) return false;
   return std::ranges::any_of(all_markers, [path](std::string_view marker) { return has_marker(path, marker); });
 }
 
@@ -62,7 +64,8 @@ std::vector<std::string> with_own_patterns(std::vector<std::string> markers, con
 std::optional<std::string> stranger_pattern(std::string_view path) {
   auto name = node_name(path);
   if (name.size() < zkr::detail::sequence_width || is_reader(path) || is_handoff_request(name) ||
-      tree_guard::is_guard_name(name) || !parse_sequence(name.substr(name.size() - zkr::detail::sequence_width), ""))
+      name == zkr::detail::pause_flag || tree_guard::is_guard_name(name) ||
+      !parse_sequence(name.substr(name.size() - zkr::detail::sequence_width), ""))
     return std::nullopt;
   name.remove_suffix(zkr::detail::sequence_width);
   // Digits belong to a UUID, a session or a host, which differs among the contenders.

@@ -1,0 +1,66 @@
+#include "recipes/leader_election/pause_layout.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "core/shell_word.hpp"
+#include "recipes/common/integer_in.hpp"
+#include "recipes/common/queue/reservation_name.hpp"
+#include "recipes/common/reliance.hpp"
+
+namespace zkr::recipes {
+namespace {
+
+constexpr std::size_t candidate_key_size = 8;
+
+/// Returns the key of a label that starts with `id<key>-`.
+std::string_view key_of_label(std::string_view label) {
+  const bool has_key = label.starts_with("id") && label.find('-') == 2 + candidate_key_size;
+  return has_key ? label.substr(2, candidate_key_size) : std::string_view();
+}
+
+}  // namespace
+
+std::string candidate_key(std::string_view id) { return reservation_key(id).substr(0, candidate_key_size); }
+
+std::string_view key_in(std::string_view name) { return key_of_label(zkr::detail::after_uuid(name)); }
+
+std::optional<pause_record> pause_record::parse(std::string_view name) {
+  using zkr::detail::pause_key_at;
+  if (name == pause_flag || !belongs_to_pause(name)) return std::nullopt;
+  pause_record found{std::string(name.substr(0, pause_key_at).substr(zkr::detail::pause_record_word.size())),
+                     std::string(key_of_label(name.substr(pause_key_at + 1)))};
+  const auto digits = name.substr(0, name.size() - 1).substr(name.rfind('-') + 1);
+  if (const auto seconds = integer_in<std::int64_t>(digits, 1, longest_idle_limit.count()))
+    found.limit = std::chrono::seconds(*seconds);
+  return !found.key.empty() && found.name() == name ? std::optional(found) : std::nullopt;
+}
+
+std::string pause_record::name() const {
+  return fmt::format("{}{}-id{}-{}", zkr::detail::pause_record_word, uuid, key,
+                     limit ? std::to_string(limit->count()) + 's' : "never");
+}
+
+std::optional<pause_record> pause_in(const std::vector<std::string>& children) {
+  if (std::ranges::find(children, pause_flag) == children.end()) return std::nullopt;
+  for (const auto& name : children) {
+    if (auto record = pause_record::parse(name)) return record;
+  }
+  return std::nullopt;
+}
+
+/// A command that deletes the whole election deletes its pause too. A write would use up the watch of another client's candidate.
+std::optional<reliance> pause_reliance(const znode_question& asked) {
+  if (!belongs_to_pause(asked.path)) return std::nullopt;
+  const std::string election(parent_path(asked.path));
+  const bool harms =
+      asked.action == znode_action::remove ? !asked.covers(election) : asked.action == znode_action::overwrite;
+  if (!harms || asked.facts.get(std::string(asked.path)) == nullptr) return std::nullopt;
+  return reliance{election,
+                  "belongs to the pause of an election, which keeps its standbys from taking over; end it with "
+                  "zkr resume " +
+                      zkr::detail::shell_word(election)};
+}
+
+}  // namespace zkr::recipes

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <chrono>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/holder_names.hpp"
+
+// The names of a pause, and the key in a candidate's name. Releases must agree on them, so they never change. See PROTOCOL.md.
+namespace zkr::recipes {
+
+using zkr::detail::belongs_to_pause;
+using zkr::detail::pause_flag;
+
+/// Returns the key of an ID or of a host's name.
+[[nodiscard]] std::string candidate_key(std::string_view id);
+/// Returns the key in the name of a candidate. It is empty for other clients, for locks, and for releases before 0.8.0.
+[[nodiscard]] std::string_view key_in(std::string_view name);
+
+/// What the name `pause-<uuid>-id<key>-<seconds>s` or `pause-<uuid>-id<key>-never` says. The limit counts from the znode's ctime.
+struct pause_record {
+  std::string uuid;
+  std::string key;
+  std::optional<std::chrono::seconds> limit = std::nullopt;
+
+  /// Returns nothing for any other name.
+  [[nodiscard]] static std::optional<pause_record> parse(std::string_view name);
+  [[nodiscard]] std::string name() const;
+};
+
+/// Returns the pause among the children of an election. A pause needs both the flag and a record.
+[[nodiscard]] std::optional<pause_record> pause_in(const std::vector<std::string>& children);
+
+}  // namespace zkr::recipes

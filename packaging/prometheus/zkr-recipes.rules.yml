@@ -6,8 +6,10 @@ groups:
       - alert: ZooKeeperElectionWithoutLeader
         # An election without candidates is only an empty znode, so only Prometheus remembers it. An election also has no series
         # if it or an ancestor has become unreadable. The two cases look alike, and a missed outage costs more.
+        # A pause excuses a missing leader until zkr overview reports no_leader.
         expr: >-
           zkr_election_leaders == 0
+          unless (zkr_election_paused_seconds > 0 unless ignoring (finding, level) zkr_recipe_finding{finding="no_leader"})
           or (last_over_time(zkr_election_leaders[1d]) unless zkr_election_leaders)
           and ignoring (path) zkr_overview_up == 1
           and ignoring (path) zkr_overview_omitted_recipes == 0
@@ -85,10 +87,10 @@ groups:
         annotations:
           summary: "Partitions of {{ $labels.path }} keep being restarted."
       - alert: ZooKeeperPauseForgotten
-        expr: zkr_group_paused_seconds > 6 * 3600 or zkr_job_paused_seconds > 6 * 3600
+        expr: zkr_group_paused_seconds > 6 * 3600 or zkr_job_paused_seconds > 6 * 3600 or zkr_election_paused_seconds > 6 * 3600
         labels: {severity: warning}
         annotations:
-          summary: "The job or the partition group {{ $labels.path }} has been paused for more than six hours."
+          summary: "The election, job or partition group {{ $labels.path }} has been paused for more than six hours."
       - alert: ZooKeeperRecipeProblem
         # The problems that have no alert of their own.
         expr: zkr_recipe_finding{level="problem", finding!~"expected|no_brokers|no_leader|job_overdue|job_hanging|partitions_unowned|crash_looping"}

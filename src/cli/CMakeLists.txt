@@ -132,6 +132,7 @@ target_sources(
     run/left_path_check.cpp
     run/lock_command.cpp
     run/lock_wait.cpp
+    run/pause_commands.cpp
     run/register_command.cpp
     run/register_loop.cpp
     run/reservation_commands.cpp

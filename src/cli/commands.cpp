@@ -9,7 +9,7 @@ std::vector<command_adder> command_adders() {
           add_reconfig_command, add_data_command,      add_access_commands, add_copy_commands,
           add_tree_commands,    add_operator_commands, add_shard_command,   add_partitions_command,
           add_cron_command,     add_overview_command,  add_job_command,     add_reservation_commands,
-          add_manual_commands};
+          add_pause_commands,   add_manual_commands};
 }
 
 }  // namespace zkr::cli

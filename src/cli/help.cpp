@@ -62,8 +62,8 @@ std::vector<command_group> command_groups(const CLI::App& app) {
   }
   const std::vector<std::pair<std::string_view, std::vector<std::string>>> tasks{
       {"Run commands on several hosts", {"lock", "reserve", "release", "elect", "cron", "queue", "shard", "register"}},
-      {"Inspect and manage locks, elections, jobs and groups",
-       {"overview", "who", "history", "job", "partitions", "handoff", "break"}},
+      {"Inspect locks, elections, jobs and groups", {"overview", "who", "history"}},
+      {"Manage locks, elections, jobs and groups", {"handoff", "pause", "resume", "job", "partitions", "break"}},
       {"Read znodes", {"ls", "tree", "get", "stat", "find", "grep", "watch"}},
       {"Write znodes and configurations", {"create", "set", "edit", "rm", "config"}},
       {"Copy and move subtrees", {"cp", "mv", "mirror", "export", "import"}},

@@ -65,6 +65,7 @@ MODES = {
 SCENARIOS = {
     "": "--version --servers --session-timeout --timeout --verbose --config",
     "partitions": "--drain --undrain --pause --resume --grow --acl --wait --each --json", "handoff": "--to --acl", "break": "--lease --epoch-path",
+    "pause": "--for", "resume": "--now",
     "import": "--under --keep --replace --dry-run --counters --allow-incomplete --allow-open", "reconfig": "--add --remove --dry-run",
     "status": "--json", "sessions": "--json", "top": "--interval --count", "doctor": "--cert-days --failover --json",
     "ensemble init": "--dir --client-port --quorum-port --election-port --tick-time --tls --zookeeper",

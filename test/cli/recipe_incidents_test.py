@@ -16,7 +16,7 @@ from node_requests import delete_unasked
 from overview_test import CRASHES_IN_PARTITION_1, fleet_test
 from periods_test import CLOCK
 from prometheus_tools import RULES, program, prometheus, samples
-from tool import FACTOR, signal, wait_until
+from tool import FACTOR, TOOL, signal, wait_until
 
 MINUTE_MS = 500 * FACTOR
 DAY_MS = 86_400_000
@@ -47,6 +47,11 @@ def clocks(folder, *days_ahead):
 
 
 class old_locks(fleet_test):
+    def test_a_forgotten_pause_excuses_no_missing_leader(self):
+        self.succeeds("elect", "/e", "--", TOOL, "pause", "/e", "--for", "never")
+        self.assertEqual(self.recipes()["/e"]["findings"], ["failover_paused"])
+        self.assertEqual(self.recipes(env=clocks(self.folder, 1)[0])["/e"]["findings"], ["failover_paused", "no_leader"])
+
     def test_an_old_reservation_is_a_warning_and_each_lock_has_an_age(self):
         for path, limit in (("/hung", "30m"), ("/long", "7d")):
             self.succeeds("reserve", path, "run", "--idle-limit", limit)
@@ -196,6 +201,13 @@ class unsteady_incidents(unittest.TestCase):
             with self.subTest(alert):
                 self.assert_fires(alert, steady | {series: incident})
                 self.assert_fires(alert, steady | {series: routine}, 0, ever=True)
+
+    def test_a_paused_election(self):
+        paused = {'zkr_election_leaders{path="/e"}': "0x40", 'zkr_election_paused_seconds{path="/e"}': "1+60x40"}
+        self.assert_fires("ElectionWithoutLeader", paused, 0, ever=True)
+        self.assert_fires("ElectionWithoutLeader", paused | {'zkr_recipe_finding{path="/e",level="problem",finding="no_leader"}': "1x40"})
+        self.assert_fires("ElectionWithoutLeader", paused | {'zkr_election_paused_seconds{path="/e"}': "0x40"})
+        self.assert_fires("PauseForgotten", {'zkr_election_paused_seconds{path="/e"}': "21000+60x40"})
 
     def test_a_retried_job(self):
         name = 'zkr_recipe_finding{{path="/j",level="problem",finding="{}"}}'.format

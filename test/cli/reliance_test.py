@@ -34,6 +34,8 @@ TABLE = [
     (["shared_mutex"], "shared_lock", HOLDER),
     (["semaphore"], "permit", HOLDER),
     (["leader_election"], "leader", HOLDER),
+    (["leader_election"], "pause_flag", "R R+ RR RR -  RRR-  ---"),
+    (["leader_election"], "pause_record", "R R+ RR RR -  RRR-  ---"),
     (["claim_election"], "claim_leader", HOLDER),
     (["mutex"], "stranger", "R RR RR RR -  ++RR  ---"),
     (["mutex"], "reservation", "R RR RR RR -  RRR-  ---"),
@@ -94,6 +96,14 @@ class scenes(tool_test):
     def leader(self, path):
         self.hold("elect", path)
         return self.child(path)
+
+    def pause_flag(self, path):
+        self.succeeds("elect", path, "--", TOOL, "pause", path, "--for", "1h")
+        return self.child(path)
+
+    def pause_record(self, path):
+        self.pause_flag(path)
+        return f"{path}/{max(self.client.get_children(path))}"
 
     def claim_leader(self, path):
         self.hold("elect", path, "--claim")
@@ -242,6 +252,11 @@ class ways_out(scenes):
                 znode = self.reservation("/app/lock", "never")
                 self.assertEqual(self.zkr(*self.advice(verb, "rm", *options, znode)).returncode, 0)
                 self.succeeds("rm", "-r", "/app")
+
+    def test_a_pause_ends_as_its_refusal_says(self):
+        for kind in self.pause_flag, self.pause_record:
+            self.succeeds(*self.advice("resume", "rm", kind("/e")), "--now")
+            self.assertEqual(self.client.get_children("/e"), [])
 
     def test_a_part_goes_with_the_whole_that_its_refusal_names(self):
         for kind in self.tail, self.task, self.abandoned_claim, self.store_piece:

@@ -19,7 +19,7 @@ ARGUMENTS = {"COMMAND": "true", "SCHEDULE": "@daily", "GENERATION": "1", "ENTRY"
 # What a command needs beside them to get as far as the connection.
 OPTIONS = {("shard",): ["--count", "1"], ("queue", "put"): ["task"], ("queue", "retry"): ["1"], ("queue", "discard"): ["1"],
            ("config", "set"): ["a=1"], ("set",): ["data"], ("ls",): ["/"], ("tree",): ["/"], ("export",): ["/"],
-           ("ensemble", "init"): ["--dir", "/dev/null/missing"], ("server",): ["--port", "0"]}
+           ("ensemble", "init"): ["--dir", "/dev/null/missing"], ("server",): ["--port", "0"], ("pause",): ["--for", "1h"]}
 
 
 def spellings(server):

@@ -64,6 +64,9 @@ std::optional<contender_status> find_holder(const lock_status& found, const brea
   const auto path = printable(given.path);
   if (!holders.empty()) {
     print_message("break: {} has {} holders; name the znode of one, as `zkr who` shows it", path, holders.size());
+  } else if (found.pause && found.lacks_leader()) {
+    print_message("break: {} is paused, and has no leader; to let a standby take over, run zkr resume {} --now", path,
+                  shell_word(path));
   } else if (given.node.empty()) {
     print_message("break: {} has no holder", path);
   } else {

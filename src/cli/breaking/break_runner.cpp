@@ -6,10 +6,7 @@
 #include <optional>
 
 #include "cli/bulk/request_window.hpp"
-#include "cli/common/text.hpp"
 #include "client/session/host_list.hpp"
-#include "zkrecipes/path.hpp"
-#include "zkrecipes/recipes/kit/contender_data.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 
 namespace zkr::cli {
@@ -42,11 +39,6 @@ duration session_limit::known() {
     if (one.session().id != 0) longest_ = std::max(longest_, one.session().timeout);
   }
   return longest_;
-}
-
-std::string holder_name(std::string_view path, const node& holder) {
-  const auto id = detail::payload_of(holder);
-  return printable(id.empty() ? node_name(path) : id);
 }
 
 bool is_interrupted(signal_source& signals, duration limit) {

@@ -1,8 +1,6 @@
 #pragma once
 
 #include <stop_token>
-#include <string>
-#include <string_view>
 #include <thread>
 #include <vector>
 
@@ -15,9 +13,6 @@ namespace zkr::cli {
 
 /// Each server cuts this session timeout to the longest that it allows.
 inline constexpr duration longest_session_request = std::chrono::hours(24);
-
-/// Returns a holder's ID for messages, or the name of its znode if it has no ID.
-[[nodiscard]] std::string holder_name(std::string_view path, const node& holder);
 
 /// Finds out the longest session timeout that any of the servers allows, with a session on each.
 class session_limit {

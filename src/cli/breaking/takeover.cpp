@@ -167,6 +167,7 @@ void takeover::take_queues(const std::string& directory, const std::set<std::str
   // Without a listing, nothing says that the contenders may be deleted.
   has_acted_ = has_acted_ || (!children && children.error().code() != errc::no_node);
   if (!children) return;
+  pauses_[directory] = recipes::pause_in(children->names);
   const std::vector<std::string> markers(recipes::all_markers.begin(), recipes::all_markers.end());
   const auto sorted = recipes::sort_contenders(children->names, with_own_patterns(markers, children->names));
   const bool is_one_queue = form_one_queue(children->names);
@@ -174,8 +175,8 @@ void takeover::take_queues(const std::string& directory, const std::set<std::str
     std::vector<std::string> queue;
     for (const auto& one : sorted.ordered) {
       auto path = join_path(directory, one.name);
-      if (!has_marker(path, recipes::lease_marker) && (is_one_queue || counts_in_queue(path, kind)))
-        queue.push_back(std::move(path));
+      if (has_marker(path, recipes::lease_marker) || recipes::belongs_to_pause(path)) continue;
+      if (is_one_queue || counts_in_queue(path, kind)) queue.push_back(std::move(path));
     }
     take_queue(directory, kind, queue, root);
     if (is_one_queue || has_ended() || given_up_.contains(directory)) return;
@@ -488,11 +489,26 @@ void takeover::ask(const std::string& lock, detail::break_request request) {
   locks_.push_back(lock);
 }
 
+/// A standby that a pause holds back would not answer a break. It cannot lead while the record of that pause exists.
+///
+/// @return False if `first` may lead.
+bool takeover::delete_held_standby(const std::string& election, const std::string& first) {
+  const auto& pause = pauses_[election];
+  const auto key = recipes::key_in(node_name(first));
+  if (!pause || key.empty() || key == pause->key || failure_) return false;
+  transaction writes;
+  writes.check(join_path(election, recipes::pause_flag)).check(join_path(election, pause->name())).remove(first);
+  if (const auto deleted = in_time(on_.commit(std::move(writes))); code_of(deleted) == errc::no_auth)
+    fail(deleted.error());
+  has_acted_ = true;
+  return true;
+}
+
 void takeover::await_answers() {
   std::vector<detail::break_request> requests;
   std::vector<std::pair<std::string, std::string>> asked;  // the lock and the holder
   for (std::size_t i = 0; i < requests_.size(); ++i) {
-    if (given_up_.contains(locks_[i])) continue;
+    if (given_up_.contains(locks_[i]) || delete_held_standby(locks_[i], requests_[i].path)) continue;
     const auto name = name_of(requests_[i].path);
     if (failure_) return;
     asked.emplace_back(locks_[i], requests_[i].path);

@@ -10,6 +10,7 @@
 
 #include "cli/breaking/break_runner.hpp"
 #include "cli/bulk/znode_deleter.hpp"
+#include "cli/status/lock_status.hpp"
 
 namespace zkr::cli {
 
@@ -75,6 +76,7 @@ class takeover {
   [[nodiscard]] bool can_ask(const std::string& lock, const std::string& holder);
   void ask(const std::string& lock, detail::break_request request);
   void await_answers();
+  [[nodiscard]] bool delete_held_standby(const std::string& election, const std::string& first);
   void leave_own_lock(const std::string& lock, const std::string& holder);
   void refuse(errc code, const std::string& lock, const std::string& name, std::string_view reason);
   void fail(error why);
@@ -108,7 +110,8 @@ class takeover {
   std::vector<std::string> locks_;  // of `requests_`
   /// The contenders before the blockers of a queue, and how many of them are holders.
   std::vector<std::pair<std::vector<std::string>, std::size_t>> blocked_queues_;
-  std::set<std::pair<std::string, std::string>> open_locks_;  // with the marker of the queue
+  std::set<std::pair<std::string, std::string>> open_locks_;            // with the marker of the queue
+  std::map<std::string, std::optional<recipes::pause_record>> pauses_;  // of each directory, as last listed
   std::optional<error> failure_;
   bool is_tree_small_ = false;  // One transaction can delete it.
   bool has_acted_ = false;

@@ -102,5 +102,16 @@ CLI::Option* add_duration(CLI::App& app, const std::string& name, Duration* into
   return add_duration(
       app, name, [into](duration span) { *into = span; }, meaning, what_of_zero);
 }
+/// A required option that takes a duration above 0, or `never` for duration::max().
+template <typename Duration>
+void add_limit(CLI::App& app, const std::string& name, Duration& into, const std::string& meaning) {
+  const auto parse = [](const std::string& text) -> std::optional<duration> {
+    const auto limit = text == "never" ? duration::max() : parse_duration(text);
+    return limit > duration::zero() ? limit : std::nullopt;
+  };
+  add_parsed(app, name, into, parse, "a duration above 0, such as 30m, or never", meaning)
+      ->type_name("DURATION")
+      ->required();
+}
 
 }  // namespace zkr::cli

@@ -23,6 +23,7 @@ void add_reservation_commands(CLI::App& app, command_line& line);
 void add_cron_command(CLI::App& app, command_line& line);
 void add_job_command(CLI::App& app, command_line& line);
 void add_handoff_command(CLI::App& app, command_line& line);
+void add_pause_commands(CLI::App& app, command_line& line);
 void add_break_command(CLI::App& app, command_line& line);
 void add_register_command(CLI::App& app, command_line& line);
 void add_queue_command(CLI::App& app, command_line& line);

@@ -31,7 +31,7 @@ leader stays. Otherwise the leader finishes its work and resigns, and zkr waits 
 successor leads. --timeout limits that wait (default: no limit).
 
 The leader, the successor and the candidates between them must be `zkr elect` processes without
---claim, or programs that set leader_election_options::priority. `zkr who PATH` lists their IDs.
+--claim, or programs that use zkr::leader_election. `zkr who PATH` lists their IDs.
 
 The exit status is 0 if the successor leads, and 1 otherwise.
 
@@ -110,7 +110,8 @@ void add_handoff_command(CLI::App& app, command_line& line) {
   add_path(*command, given->path)->description("Path of the election");
   command
       ->add_option("--to", given->successor,
-                   "ID of the successor (default: the waiting candidate with the highest priority)")
+                   "ID of the successor, or its host if it has none\n(default: the first waiting candidate with the "
+                   "highest priority)")
       ->type_name("ID");
   add_acl(*command, given->acl);
   command->footer(handoff_footer);

@@ -4,7 +4,7 @@
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/run/holder.hpp"
-#include "cli/status/znode_reads.hpp"
+#include "cli/status/lock_status.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -25,10 +25,15 @@ void add_job_command(CLI::App& app, command_line& line) {
     add_path(*command, options->path)->description("Path of the job's lock, as given to zkr lock or zkr cron");
     line.on(command, [&line, options, request, effect] {
       line.with.other.observer = std::make_shared<warning_printer>();
-      const auto with = connect_or_complain(line.with);
+      auto with = connect_or_complain(line.with);
       if (!with) return exit_status::failure;
       set_default_id(options->id);
       const auto stored = (scheduled_job(*with, *options).*request)(operation_wait(*with));
+      if (code_of(stored) == errc::no_node) {
+        const auto found = read_lock_status(*with, options->path, operation_wait(*with));
+        if (found && found->recipe == "leader_election")
+          return complain(stored.error(), "to pause the failover of an election, use zkr pause and zkr resume");
+      }
       if (!stored) return complain(stored.error());
       // cron would mail this line, and the request is stored whether or not it can be printed.
       if (::isatty(STDOUT_FILENO) != 0) (void)print_raw(fmt::format("{} {}\n", options->path, effect));

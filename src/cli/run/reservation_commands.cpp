@@ -1,12 +1,11 @@
 #include <memory>
-#include <thread>
 
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
 #include "cli/common/library_variables.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
-#include "cli/run/command_loop.hpp"
+#include "cli/run/blocking_call.hpp"
 #include "cli/run/lock_wait.hpp"
 
 // `zkr reserve` and `zkr release`. The steps between them are calls of `zkr lock --reserved`.
@@ -45,37 +44,21 @@ struct reservation_arguments : contender_options, wait_options {
   [[nodiscard]] std::string resource() const { return "the lock on " + printable(path); }
 };
 
-/// Makes one blocking call on a thread, while the loop handles signals, and says what the tool is waiting for.
-class reservation_call final : public command_loop {
- public:
-  /// Returns the tool's exit status.
-  using function = int (*)(const client&, const connection_settings&, reservation_arguments&, const call_options&);
+using reservation_function = int(const client&, const connection_settings&, reservation_arguments&,
+                                 const call_options&);
 
-  reservation_call(const command_line& line, reservation_arguments& given, function call, bool holds)
-      : command_loop(line.with, {.command = {{}, line.signals},
-                                 .holds = holds,
-                                 .is_script_step = true,
-                                 .cancelled_status = given.not_acquired_status,
-                                 .awaited = given.resource()}),
-        given_(given),
-        call_(call) {}
-
- private:
-  int begin() override {
-    thread_ = std::jthread([this, post = poster(), wait = remaining_wait()] {
-      post([this, status = call_(client_, connection_, given_, wait)] { status_ = status; });
-    });
-    return exit_status::ok;
-  }
-  bool release() override { return false; }
-  void on_background_error(const error& problem) override {
-    if (!concerns_other_child(problem, given_.path) || connection_.verbose) command_loop::on_background_error(problem);
-  }
-
-  reservation_arguments& given_;
-  const function call_;
-  std::jthread thread_;
-};
+int run_reservation_call(const command_line& line, reservation_arguments& given, reservation_function* call,
+                         bool holds) {
+  return blocking_call(line.with,
+                       {.command = {{}, line.signals},
+                        .holds = holds,
+                        .is_script_step = true,
+                        .cancelled_status = given.not_acquired_status,
+                        .awaited = given.resource()},
+                       given.path,
+                       [&](const client& with, const call_options& wait) { return call(with, line.with, given, wait); })
+      .run();
+}
 
 result<std::int64_t> await_reservation(mutex lock, const reservation_arguments& given, call_options wait) {
   if (given.tries_first) {
@@ -118,12 +101,6 @@ int end_reservation(const client& with, const connection_settings& connection, r
   return report_not_acquired(why, given.resource(), given, connection);
 }
 
-std::optional<duration> parse_idle_limit(const std::string& text) {
-  if (text == "never") return duration::max();
-  const auto limit = parse_duration(text);
-  return limit > duration::zero() ? limit : std::nullopt;
-}
-
 void add_reserve_command(CLI::App& app, command_line& line) {
   auto* command = app.add_subcommand("reserve", "Take a lock, and keep it after zkr has exited");
   const auto given = std::make_shared<reservation_arguments>();
@@ -131,10 +108,8 @@ void add_reserve_command(CLI::App& app, command_line& line) {
   command->add_option("ID", given->id, "Name of the owner, such as a pipeline's run or a host")
       ->type_name("")
       ->required();
-  add_parsed(*command, "--idle-limit", given->idle_limit, parse_idle_limit, "a duration above 0, such as 30m, or never",
-             "Let a waiter take the lock after this long without a step; `never` sets no limit")
-      ->type_name("DURATION")
-      ->required();
+  add_limit(*command, "--idle-limit", given->idle_limit,
+            "Let a waiter take the lock after this long without a step; `never` sets no limit");
   add_wait_options(*command, *given);
   add_acl(*command, given->acl);
   add_sharing_options(*command, *given);
@@ -144,7 +119,7 @@ void add_reserve_command(CLI::App& app, command_line& line) {
       return exit_with(exit_status::usage, "reserve: PATH: the root cannot be a lock; name a znode below it");
     given->tries_first = apply_wait_options(*given, line);
     const int status = check_patterns(*given);
-    return status != exit_status::ok ? status : reservation_call(line, *given, make_reservation, true).run();
+    return status != exit_status::ok ? status : run_reservation_call(line, *given, make_reservation, true);
   });
 }
 
@@ -157,7 +132,7 @@ void add_release_command(CLI::App& app, command_line& line) {
   line.on(command, [&line, given] {
     given->not_acquired_status = exit_status::failure;
     const int status = require_named_servers(line.with);
-    return status != exit_status::ok ? status : reservation_call(line, *given, end_reservation, false).run();
+    return status != exit_status::ok ? status : run_reservation_call(line, *given, end_reservation, false);
   });
 }
 

@@ -66,7 +66,7 @@ class recipe_search {
   void take(const tree_node& one, const error* why) {
     constexpr std::size_t most_samples = 512;
     const bool is_root = znodes++ == 0;
-    if (is_in_a_queue(one.path)) {
+    if (is_in_a_queue(one.path) || recipes::belongs_to_pause(one.path)) {
       note_contender(one.path);
     } else if (!is_root && one.is_readable) {
       note_znode(one.path, one.stat, one.data.empty() || one.data.starts_with('{'));

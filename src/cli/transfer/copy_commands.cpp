@@ -31,7 +31,7 @@ persistent znodes, because a server does not report these types to clients.
 )";
 
 constexpr const char* copy_footer =
-    R"(Ephemeral znodes and reservations are skipped.
+    R"(Ephemeral znodes, reservations and the pauses of elections are skipped.
 If a znode changes after the command has listed it and before it has read it, the command prints a warning. It fails
 if that change is in a work queue, a configuration store or a partition group.
 
@@ -44,7 +44,7 @@ Examples:
 constexpr const char* move_footer =
     R"(The command first copies the whole subtree and then deletes the source znodes. If SOURCE changes during the copy,
 it deletes nothing. If a znode changes after that, it keeps that znode. In both cases it exits with status 1.
-If SOURCE contains an ephemeral znode, or is a scheduled job whose history would stay behind, nothing is moved.
+If SOURCE contains an ephemeral znode or a pause, or is a scheduled job whose history would stay behind, nothing is moved.
 Nothing is moved either if this client lacks the permissions to delete all of SOURCE.
 An existing target znode that gets no children is recreated, because it might be a container or TTL znode.
 A move is not atomic, but at any moment either SOURCE or TARGET is complete. If the command is interrupted, run it

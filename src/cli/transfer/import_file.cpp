@@ -70,7 +70,7 @@ void import_file::add(const exported_node& node, line_reader::position at, const
     std::int64_t& counter = named_counters_[std::string(parent_path(path))];
     counter = std::max(counter, std::int64_t{*number} + 1);
   }
-  if (node.kind == create_mode::ephemeral || detail::holds_without_session(node.path)) {
+  if (node.kind == create_mode::ephemeral || detail::counts_as_ephemeral(node.path, {})) {
     ++ephemerals_;
     return;
   }

@@ -178,7 +178,9 @@ std::optional<int> copy_unchanged(tree_ends& ends, const copy_wishes& how, std::
   if (!nodes) return shown.fail(nodes.error());
   reliance_check users(from.session);
   for (const tree_node& one : *nodes) {
-    const auto checked = users.check(znode_action::remove, one.path, one.stat, from.path);
+    // A pause is not copied, so it would be lost even if its whole election moved.
+    const auto checked = users.check(znode_action::remove, one.path, one.stat,
+                                     detail::belongs_to_pause(one.path) ? std::string_view() : from.path);
     if (!checked) return stop_before_writing(to_move.verb, checked.error(), shown);
     if (!counts_as_ephemeral(one.path, one.stat)) continue;
     shown.end();

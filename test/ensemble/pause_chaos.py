@@ -1,0 +1,126 @@
+#!/usr/bin/env python3
+"""pause_chaos.py ZKR
+
+Restarts the primary of an election on three Apache servers, each time between `zkr pause` and `zkr resume`. No standby may get a term.
+In turn, the standbys are connected, cut off or stopped while the pause is set and the primary leaves, or the ZooKeeper leader is killed
+during the pause. At the end, a standby must take over from a primary that leaves without a pause.
+
+ZKR_TEST_PAUSE_RESTARTS: how many restarts (default: 5). It runs only with ZKR_TEST_APACHE=1.
+"""
+
+import collections
+import itertools
+import json
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+import tempfile
+
+from held_leaderships import PATIENCE_S, ZKR, ensemble, run
+from polling import wait_until
+from tcp_proxy import proxy
+
+RESTARTS = int(os.environ.get("ZKR_TEST_PAUSE_RESTARTS", "5"))
+PATH = "/db/primary"
+STANDBYS = ("beta", "gamma")
+FAULTS = ("none", "cut", "stop", "cut and stop")
+RESTARTS_PER_LEADER_KILL = 20
+
+
+class chaos:
+    def __init__(self, folder, servers):
+        self.folder, self.servers = folder, servers
+        self.hosts = ",".join(servers.hosts)
+        self.network = proxy(*servers.hosts)  # of the standbys
+        self.running = {}
+
+    def zkr(self, *words):
+        return run("--servers", self.hosts, "--timeout", f"{PATIENCE_S - 10}s", *words)
+
+    def start(self, name):
+        hosts = self.network.address if name in STANDBYS else self.hosts
+        with (self.folder / name).open("ab") as log:
+            self.running[name] = subprocess.Popen([ZKR, "--servers", hosts, "elect", PATH, "--id", name, "--events"], stdout=log, stderr=log)
+
+    def stop_primary(self, number):
+        self.running["alpha"].send_signal(number)
+        self.running["alpha"].wait(PATIENCE_S)
+
+    def tokens(self, *names):
+        lines = [line for name in names for line in (self.folder / name).read_text().splitlines()]
+        return [json.loads(line)["token"] for line in lines if '"granted"' in line and line.endswith("}")]
+
+    def await_queue(self, *names):
+        def is_complete():
+            assert not self.tokens(*STANDBYS), "a standby has had a term"
+            listed = subprocess.run([ZKR, "--servers", self.hosts, "who", PATH, "--json"], capture_output=True, check=False).stdout
+            return listed and sorted(one["data"] for one in json.loads(listed)["contenders"]) == sorted(names)
+        wait_until(is_complete, f"the candidates {names}", interval_s=0.01)
+
+    def signal_standbys(self, number):
+        for name in STANDBYS:
+            self.running[name].send_signal(number)
+
+    def restart_primary(self, fault, number):
+        terms = len(self.tokens("alpha"))
+        if "cut" in fault:
+            self.network.drops = "everything"
+        if "stop" in fault:
+            self.signal_standbys(signal.SIGSTOP)
+        self.zkr("pause", PATH, "--for", "1h")
+        member = wait_until(self.servers.leader, "a ZooKeeper leader") if "leader" in fault else None
+        self.stop_primary(number)
+        if member:
+            self.servers.signal(member, signal.SIGKILL)
+            self.servers.stop("--member", member)
+            self.servers.start("--member", member)
+        self.await_queue(*STANDBYS)
+        if "cut" in fault:
+            self.network.heal()  # The standbys have missed both events, and the servers now report the deletion first.
+        self.signal_standbys(signal.SIGCONT)
+        self.start("alpha")
+        self.zkr("resume", PATH)
+        wait_until(lambda: len(self.tokens("alpha")) > terms or self.tokens(*STANDBYS), "the next term", interval_s=0.01)
+        self.await_queue("alpha", *STANDBYS)
+
+    def play(self):
+        self.start("alpha")
+        wait_until(lambda: self.tokens("alpha"), "the first term")
+        for name in STANDBYS:
+            self.start(name)
+        self.await_queue("alpha", *STANDBYS)
+        counts = collections.Counter()
+        for restart, number in zip(range(RESTARTS), itertools.cycle((signal.SIGTERM, signal.SIGKILL, signal.SIGTERM))):
+            fault = "kill of the leader" if restart % RESTARTS_PER_LEADER_KILL == len(FAULTS) else FAULTS[restart % len(FAULTS)]
+            self.restart_primary(fault, number)
+            counts[fault] += 1
+        tokens = self.tokens("alpha")
+        assert tokens == sorted(set(tokens)), f"the tokens do not rise: {tokens}"
+        self.stop_primary(signal.SIGTERM)
+        wait_until(lambda: self.tokens(*STANDBYS), "an ordinary failover")
+        print(f"{RESTARTS} restarts and {len(tokens)} terms of the primary, and no term of a standby; faults: {dict(counts)}")
+
+
+def main():
+    if os.environ.get("ZKR_TEST_APACHE") != "1":
+        print("only with scripts/test --apache")
+        return 77
+    with tempfile.TemporaryDirectory(prefix="zkr-pause-") as name:
+        folder = pathlib.Path(name)
+        servers = ensemble(folder / "ensemble")
+        game = chaos(folder, servers)
+        try:
+            servers.start()
+            game.play()
+        finally:
+            for process in game.running.values():
+                process.kill()
+                process.wait()
+            servers.stop()
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

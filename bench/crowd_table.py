@@ -53,7 +53,7 @@ WORKLOADS = (
     Workload("multi-lock threads", 10, "locks", "lock", 3, "C"),
     Workload("barrier clients", 30, "waiters", "waiter", 5, "Ck"),
     Workload("double-barrier clients", 30, "members", "member", 24, "Ck"),
-    Workload("election clients", 10, "candidates", "term", 13, "Ck"),
+    Workload("election clients", 10, "candidates", "term", 15, "Ck"),
     Workload("claim-election clients", 10, "candidates", "term", 45),
     Workload("observed-joins clients", 20, "candidates", "join and observer"),
     Workload("observed-handoffs clients", 20, "candidates", "handoff and observer"),

@@ -1,6 +1,6 @@
 // A candidate in a leader_election, for bench/failover. elections.py describes its commands and events.
 //
-//   bench_candidate HOSTS PATH ID SESSION_TIMEOUT_MS [PRIORITY]
+//   bench_candidate HOSTS PATH ID SESSION_TIMEOUT_MS
 //
 // The other client options, such as ZKR_CLOSE_ON_CRASH and those for TLS, come from the environment.
 
@@ -71,8 +71,8 @@ void read_commands(zkr::leader_election& election) {
 
 int main(int argc, char** argv) try {
   const std::vector<std::string> arguments(argv + 1, argv + argc);
-  if (arguments.size() != 4 && arguments.size() != 5) {
-    std::cerr << "usage: bench_candidate HOSTS PATH ID SESSION_TIMEOUT_MS [PRIORITY]\n";
+  if (arguments.size() != 4) {
+    std::cerr << "usage: bench_candidate HOSTS PATH ID SESSION_TIMEOUT_MS\n";
     return 2;
   }
   sigset_t termination;
@@ -85,9 +85,7 @@ int main(int argc, char** argv) try {
   options.default_acl = zkr::open_acl();
   options.session_timeout = std::chrono::milliseconds(std::stoi(arguments[3]));
   auto client = zkr::client::connect(options).value();
-  zkr::leader_election_options candidacy{.path = arguments[1], .id = arguments[2]};
-  if (arguments.size() == 5) candidacy.priority = std::stoi(arguments[4]);
-  zkr::leader_election election(client, candidacy);
+  zkr::leader_election election(client, {.path = arguments[1], .id = arguments[2]});
 
   std::jthread leader([&](const std::stop_token& stop) { campaign(election, stop); });
   std::thread([&] { read_commands(election); }).detach();

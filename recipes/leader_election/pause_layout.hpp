@@ -28,6 +28,7 @@ struct pause_record {
   /// Returns nothing for any other name.
   [[nodiscard]] static std::optional<pause_record> parse(std::string_view name);
   [[nodiscard]] std::string name() const;
+  friend bool operator==(const pause_record&, const pause_record&) = default;
 };
 
 /// Returns the pause among the children of an election. A pause needs both the flag and a record.

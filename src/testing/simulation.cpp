@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/core/client_core.hpp"
+#include "client/holder_names.hpp"
 #include "testing/sim_ensemble.hpp"
 #include "testing/sim_leader.hpp"
 #include "testing/sim_lone_server.hpp"
@@ -244,7 +245,8 @@ std::size_t simulation::most_watchers(std::string_view prefix) const {
   std::map<std::string_view, std::size_t> watchers;
   const auto count = [&](const sim_server& at) {
     for (const auto& [path, who] : at.serving().watched().data().listing()) {
-      if (path.starts_with(prefix)) watchers[path] += who.size();
+      // A pause is meant to wake every candidate.
+      if (path.starts_with(prefix) && !detail::belongs_to_pause(path)) watchers[path] += who.size();
     }
   };
   if (world_->lone != nullptr) count(*world_->lone);

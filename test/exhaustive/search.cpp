@@ -6,7 +6,7 @@
 #include <unordered_set>
 
 #include "recipes/claim_election/claim_election_machine.hpp"
-#include "recipes/leader_election/leader_election_machine.hpp"
+#include "recipes/leader_election/election_queue.hpp"
 #include "recipes/mutex/mutex_queue.hpp"
 #include "recipes/semaphore/semaphore_machine.hpp"
 
@@ -135,8 +135,8 @@ const std::vector<std::string_view>& subjects() {
 small_world::make_machine subject(std::string_view name) {
   if (name == "leader_election") {
     return [](int who) {
-      return std::make_unique<recipes::leader_election_machine>(
-          leader_election_options{.path = "/e", .id = std::to_string(who)});
+      return std::make_unique<recipes::queue_machine>(
+          recipes::election_queue({.path = "/e", .id = std::to_string(who)}));
     };
   }
   if (name == "mutex") {

@@ -14,6 +14,7 @@ add_library(
   subjects/locks.cpp
   subjects/node_lease.cpp
   subjects/partition_group.cpp
+  subjects/paused_election.cpp
   subjects/ranked_election.cpp
   subjects/registrations.cpp
   subjects/reservation.cpp

@@ -1,8 +1,11 @@
 #include "recipes/common/queue/queue_listing.hpp"
 
+#include <algorithm>
+#include <iterator>
 #include <optional>
 #include <utility>
 
+#include "client/holder_names.hpp"
 #include "recipes/common/queue/lock_markers.hpp"
 
 namespace zkr::recipes {
@@ -51,6 +54,17 @@ queue_listing sort_queue(const std::vector<std::string>& names, const std::vecto
   auto known = markers;
   known.insert(known.end(), all_markers.begin(), all_markers.end());
   all.ordered = sort_contenders(contenders, known).ordered;
+  return all;
+}
+
+queue_listing sort_election(const std::vector<std::string>& names, const std::vector<std::string>& markers) {
+  if (std::ranges::none_of(names, zkr::detail::belongs_to_pause)) return sort_queue(names, markers);
+  std::vector<std::string> pause;
+  std::vector<std::string> others;
+  std::ranges::partition_copy(names, std::back_inserter(pause), std::back_inserter(others),
+                              zkr::detail::belongs_to_pause);
+  auto all = sort_queue(others, markers);
+  all.pause = std::move(pause);
   return all;
 }
 

@@ -18,11 +18,15 @@ struct queue_listing {
   std::vector<contender> ordered;          ///< All contenders, oldest first. The foreign ones are among them.
   std::vector<foreign_contender> foreign;  ///< In no particular order.
   std::vector<contender> unknown;          ///< The other children whose names end in a sequence number.
+  std::vector<std::string> pause = {};     ///< The flag and the record of a pause. Only sort_election() finds them.
 };
 
 /// Sorts the children of a queue whose own contenders have these `markers`.
 /// @param is_reader  Whether to leave out foreign readers, which do not block a reader.
 [[nodiscard]] queue_listing sort_queue(const std::vector<std::string>& names, const std::vector<std::string>& markers,
                                        bool is_reader = false);
+/// Like sort_queue(), but the flag of a pause is no contender. A lock on the same path waits for it.
+[[nodiscard]] queue_listing sort_election(const std::vector<std::string>& names,
+                                          const std::vector<std::string>& markers);
 
 }  // namespace zkr::recipes

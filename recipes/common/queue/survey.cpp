@@ -7,13 +7,12 @@
 namespace zkr::recipes {
 
 void start_survey(const operations& client, const std::string& path, std::vector<std::string> markers,
-                  survey_scope scope, handler<std::vector<participant>> done, call_options wait,
-                  confirmation_rule must_confirm) {
+                  survey_scope scope, handler<std::vector<participant>> done, call_options wait, election_rule rule) {
   if (auto valid = check_path(path); !valid) return done(std::move(valid).error());
   if (!wait.timeout) wait.timeout = default_timeout;
   auto found = std::make_shared<std::vector<participant>>();
-  run_machine(client, std::make_unique<survey_machine>(path, std::move(markers), scope, found, must_confirm),
-              std::move(done), std::move(wait), [found](const verdict&) { return std::move(*found); });
+  run_machine(client, std::make_unique<survey_machine>(path, std::move(markers), scope, found, rule), std::move(done),
+              std::move(wait), [found](const verdict&) { return std::move(*found); });
 }
 
 }  // namespace zkr::recipes

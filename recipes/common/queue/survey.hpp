@@ -10,6 +10,6 @@ namespace zkr::recipes {
 /// Reads the contenders in a directory, in queue order. `done` runs on the client's inner strand, or inside this call.
 void start_survey(const operations& client, const std::string& path, std::vector<std::string> markers,
                   survey_scope scope, handler<std::vector<participant>> done, call_options wait,
-                  confirmation_rule must_confirm = nullptr);
+                  election_rule rule = nullptr);
 
 }  // namespace zkr::recipes

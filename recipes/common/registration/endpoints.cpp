@@ -1,8 +1,5 @@
 #include "recipes/common/registration/endpoints.hpp"
 
-#include <unistd.h>
-
-#include <array>
 #include <optional>
 
 #include "zkrecipes/recipes/kit/helpers.hpp"
@@ -21,11 +18,6 @@ std::string unusable_part(const std::string& host, std::optional<std::int32_t> p
 
 bool names_no_host(std::string_view address) noexcept {
   return address == "*" || address.find_first_not_of("0.:[]") == std::string_view::npos;
-}
-
-std::string this_host_name() {
-  std::array<char, 256> name{};
-  return ::gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "";
 }
 
 std::string unusable_endpoint(const broker_info& of) {

@@ -3,6 +3,7 @@
 #include <string>
 #include <string_view>
 
+#include "recipes/common/host_name.hpp"
 #include "zkrecipes/recipes/broker_registry.hpp"
 #include "zkrecipes/recipes/service_instance.hpp"
 
@@ -11,8 +12,6 @@ namespace zkr::recipes {
 
 /// Whether an address is empty, or is a wildcard such as 0.0.0.0 or ::, which a server can only bind to.
 [[nodiscard]] bool names_no_host(std::string_view address) noexcept;
-/// The address of a registration that names no host.
-[[nodiscard]] std::string this_host_name();
 
 /// Describes the first endpoint that no client can connect to, as in "the port 0". Returns "" if there is none.
 [[nodiscard]] std::string unusable_endpoint(const broker_info& of);

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "recipes/claim_election/claim_election_machine.hpp"
-#include "recipes/leader_election/leader_election_machine.hpp"
+#include "recipes/leader_election/ranked_machine.hpp"
 #include "recipes/mutex/mutex_queue.hpp"
 #include "recipes/semaphore/semaphore_machine.hpp"
 #include "recipes/shared_mutex/shared_mutex_queue.hpp"
@@ -69,7 +69,7 @@ class campaign_world {
 };
 
 std::unique_ptr<machine> leader_machine(std::string path) {
-  return std::make_unique<leader_election_machine>(leader_election_options{.path = std::move(path), .id = "me"});
+  return std::make_unique<ranked_machine>(leader_election_options{.path = std::move(path), .id = "me"});
 }
 std::unique_ptr<machine> mutex_machine(std::string path, queue_patience patience) {
   auto queue = mutex_queue({.path = std::move(path), .id = "me"});

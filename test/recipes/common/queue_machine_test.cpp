@@ -5,7 +5,7 @@
 
 #include <deque>
 
-#include "recipes/leader_election/leader_election_machine.hpp"
+#include "recipes/leader_election/election_queue.hpp"
 #include "recipes/mutex/mutex_queue.hpp"
 #include "recipes/shared_mutex/shared_mutex_queue.hpp"
 #include "recipes/support/machine_script.hpp"
@@ -678,8 +678,8 @@ INSTANTIATE_TEST_SUITE_P(
     Recipes, QueueMachine,
     ::testing::Values(recipe{"leader_election", "latch-",
                              [](std::string path, acl_list acl, acl_list parent_acl) -> std::unique_ptr<machine> {
-                               return std::make_unique<leader_election_machine>(leader_election_options{
-                                   std::move(path), "me", std::move(acl), std::move(parent_acl)});
+                               return std::make_unique<queue_machine>(
+                                   election_queue({std::move(path), "me", std::move(acl), std::move(parent_acl)}));
                              }},
                       recipe{"mutex", "lock-",
                              [](std::string path, acl_list acl, acl_list parent_acl) -> std::unique_ptr<machine> {

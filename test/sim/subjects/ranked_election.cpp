@@ -38,7 +38,7 @@ class ranked_application : public std::enable_shared_from_this<ranked_applicatio
 
   [[nodiscard]] leader_election_options draw_options(const std::string& id) const {
     leader_election_options options{.path = "/e", .id = id, .handoff_grace = tick_time};
-    if (roll(8) != 0) options.priority = static_cast<std::int32_t>(roll(3));  // the others stand for Curator
+    if (roll(8) != 0) options.priority = static_cast<std::int32_t>(roll(3));
     if (options.priority && roll(2) == 0) options.failback_after = 2 * tick_time;
     if (roll(2) == 0) {
       options.health =

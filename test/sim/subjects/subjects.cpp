@@ -33,7 +33,8 @@ std::vector<exploration_subject> work_subjects() {
           broker_registry_subject(), service_discovery_subject(), change_notifications_subject(),
           work_queue_subject(),      node_cache_subject(),        tree_cache_subject(),
           config_value_subject(),    config_store_subject(),      scheduled_job_subject(),
-          semaphore_crowd_subject(), mutex_reservation_subject(), work_queue_crowd_subject()};
+          semaphore_crowd_subject(), mutex_reservation_subject(), work_queue_crowd_subject(),
+          paused_election_subject()};
 }
 
 std::vector<exploration_subject> own_subjects() {

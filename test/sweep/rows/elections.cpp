@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "recipes/leader_election/pause_layout.hpp"
 #include "sweep/rows/rows.hpp"
 #include "zkrecipes/recipes/claim_election.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
@@ -189,12 +190,74 @@ void campaign_as_kazoo(party& p) {
   p.object<leader_election>(options).async_campaign(acquires<leadership>(p), p.wait);
 }
 
+// ---- Pauses ----
+
+bool is_paused(const scene& world) {
+  return world.exists(std::string(lock_path).append("/").append(recipes::pause_flag));
+}
+
+/// Each call has a limit of its own, by which its record is recognized. No limit passes during a case.
+std::chrono::seconds limit_of(const party& p) { return 1h + 1s * (p.index + (p.name == "a" ? 0 : 10)); }
+
+operation pauses() {
+  const auto own_records = [](party& p) {
+    const auto end = "-" + std::to_string(limit_of(p).count()) + "s";
+    return static_cast<int>(
+        std::ranges::count_if(p.world.below(lock_path), [&](auto& one) { return one.ends_with(end); }));
+  };
+  const auto start = [](party& p) {
+    queue_of(p).async_pause(limit_of(p),
+                            p.done<std::string>([&p](std::string& id) { p.expect(id == "x", "x is paused"); }), p.wait);
+  };
+  return {.name = "leader_election.pause",
+          .prepare = [](party& p) { candidates(p.world); },
+          .start = start,
+          .applied = own_records};
+}
+
+void prepare_pause(party& p) { p.world.who("w").run(pauses()); }
+
+operation pauses_again() {
+  auto made = named("leader_election.pause/repeated", pauses());
+  made.prepare = prepare_pause;
+  return made;
+}
+
+operation resumes() {
+  return {.name = "leader_election.resume",
+          .prepare = prepare_pause,
+          .start = [](party& p) { queue_of(p).async_resume(p.done(), p.wait); },
+          .achieved = [](party& p) { return !is_paused(p.world); }};
+}
+
+operation resumes_now() {
+  auto made = named("leader_election.resume_now", resumes());
+  made.start = [](party& p) { queue_of(p).async_resume_now(p.done(), p.wait); };
+  return made;
+}
+
+/// The primary has stopped, so the candidate leads only after it has ended the pause at its limit.
+operation outlasts_pause() {
+  const auto prepare = [](party& p) {
+    auto& primary = p.world.who("x");
+    if (is_paused(p.world)) return;
+    p.world.require(check::recovery, "the election is empty", [&p] { return p.world.below(lock_path).empty(); });
+    primary.run(queue().campaign());
+    primary.run({"pause", {}, [](party& x) { queue_of(x).async_pause(1s, x.done<std::string>()); }});
+    primary.let_go();
+  };
+  return {
+      .name = "leader_election.campaign/paused", .prepare = prepare, .start = queue().campaign().start, .waits = true};
+}
+
 }  // namespace
 }  // namespace of_elections
 
 table election_rows() {
   using namespace of_elections;
   const recipe on{.remains = {lock_path, "/lock_epoch"}};
+  const auto end_pause = [](scene& world) { world.who("w").run({"resume", {}, resumes_now().start}); };
+  const recipe paused{.remains = on.remains, .wind_up = end_pause};
   const auto& fair = queue();
   const verbs<claim_election> claim{"claim_election", claim_of};
   const auto breaks = break_lock("leader_election", fair.campaign());
@@ -216,6 +279,11 @@ table election_rows() {
       {on, hand_off(), {hand_off()}},
       {on, hand_off_own(), {hand_off()}},
       {on, failback, {hand_off()}},
+      {paused, pauses(), {pauses(), resumes_now()}},
+      {paused, pauses_again(), {pauses_again()}},
+      {paused, resumes(), {resumes_now()}},
+      {paused, resumes_now(), {resumes()}},
+      {on, outlasts_pause(), {fair.campaign()}},
 
       {on, claim.campaign(), {claim.campaign(), breaks_claim}},
       {on, claim.run(), {claim.campaign()}},

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <list>
 #include <optional>
 
@@ -70,10 +71,11 @@ struct failover_world {
   /// Lets time pass, and checks after every event that there is at most one leader.
   void run(duration span) {
     const auto end = world.now() + span;
-    EXPECT_FALSE(world.run_until([this] { return leaders().size() > 1; }, span)) << leaders();
+    const auto leads = [](const candidate& one) { return one.lead.held(); };
+    EXPECT_FALSE(world.run_until([&] { return std::ranges::count_if(all, leads) > 1; }, span)) << leaders();
     world.run_for(end - world.now());
   }
-  /// The IDs, of one letter each, of all candidates that believe that they lead.
+  /// The IDs of all candidates that believe that they lead.
   [[nodiscard]] std::string leaders() const {
     std::string ids;
     for (const auto& one : all) ids += one.lead.held() ? one.options.id : "";

@@ -63,7 +63,8 @@ if(TARGET zkr)
                                                  $<TARGET_FILE:zkr>)
   add_test(NAME ensemble.reservation_chaos COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/reservation_chaos.py"
                                                    $<TARGET_FILE:zkr>)
-  add_test(NAME ensemble.pause_chaos COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/pause_chaos.py" $<TARGET_FILE:zkr>)
+  add_test(NAME ensemble.pause_chaos COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/pause_chaos.py"
+                                             $<TARGET_FILE:zkr> $<TARGET_FILE:lock_holder>)
   set_tests_properties(
     ensemble.failover_chaos ensemble.kazoo_migration ensemble.pause_chaos ensemble.reservation_chaos
     PROPERTIES LABELS ensemble SKIP_RETURN_CODE 77 TIMEOUT 600 PROCESSORS 2

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""pause_chaos.py ZKR
+"""pause_chaos.py ZKR LOCK_HOLDER
 
 Restarts the primary of an election on three Apache servers, each time between `zkr pause` and `zkr resume`. No standby may get a term.
 In turn, the standbys are connected, cut off or stopped while the pause is set and the primary leaves, or the ZooKeeper leader is killed
 during the pause. At the end, a standby must take over from a primary that leaves without a pause.
+One standby is a program with default options, which takes its turn without a listing if it knows of no pause.
 
 ZKR_TEST_PAUSE_RESTARTS: how many restarts (default: 5). It runs only with ZKR_TEST_APACHE=1.
 """
@@ -24,7 +25,9 @@ from tcp_proxy import proxy
 
 RESTARTS = int(os.environ.get("ZKR_TEST_PAUSE_RESTARTS", "5"))
 PATH = "/db/primary"
-STANDBYS = ("beta", "gamma")
+LOCK_HOLDER = sys.argv[2]
+PROGRAM = "program"
+STANDBYS = (PROGRAM, "tool")
 FAULTS = ("none", "cut", "stop", "cut and stop")
 RESTARTS_PER_LEADER_KILL = 20
 
@@ -41,22 +44,27 @@ class chaos:
 
     def start(self, name):
         hosts = self.network.address if name in STANDBYS else self.hosts
+        command = [LOCK_HOLDER, hosts, "leader_election", PATH, "40000"] if name == PROGRAM else \
+            [ZKR, "--servers", hosts, "elect", PATH, "--id", name, "--events"]
         with (self.folder / name).open("ab") as log:
-            self.running[name] = subprocess.Popen([ZKR, "--servers", hosts, "elect", PATH, "--id", name, "--events"], stdout=log, stderr=log)
+            self.running[name] = subprocess.Popen(command, stdout=log, stderr=subprocess.DEVNULL)
 
     def stop_primary(self, number):
         self.running["alpha"].send_signal(number)
         self.running["alpha"].wait(PATIENCE_S)
 
-    def tokens(self, *names):
-        lines = [line for name in names for line in (self.folder / name).read_text().splitlines()]
+    def standby_has_led(self):
+        return (self.folder / PROGRAM).stat().st_size > 0 or self.tokens("tool")
+
+    def tokens(self, name):
+        lines = (self.folder / name).read_text().splitlines()
         return [json.loads(line)["token"] for line in lines if '"granted"' in line and line.endswith("}")]
 
     def await_queue(self, *names):
         def is_complete():
-            assert not self.tokens(*STANDBYS), "a standby has had a term"
+            assert not self.standby_has_led(), "a standby has had a term"
             listed = subprocess.run([ZKR, "--servers", self.hosts, "who", PATH, "--json"], capture_output=True, check=False).stdout
-            return listed and sorted(one["data"] for one in json.loads(listed)["contenders"]) == sorted(names)
+            return listed and sorted(one["data"] or PROGRAM for one in json.loads(listed)["contenders"]) == sorted(names)
         wait_until(is_complete, f"the candidates {names}", interval_s=0.01)
 
     def signal_standbys(self, number):
@@ -82,7 +90,7 @@ class chaos:
         self.signal_standbys(signal.SIGCONT)
         self.start("alpha")
         self.zkr("resume", PATH)
-        wait_until(lambda: len(self.tokens("alpha")) > terms or self.tokens(*STANDBYS), "the next term", interval_s=0.01)
+        wait_until(lambda: len(self.tokens("alpha")) > terms or self.standby_has_led(), "the next term", interval_s=0.01)
         self.await_queue("alpha", *STANDBYS)
 
     def play(self):
@@ -99,7 +107,7 @@ class chaos:
         tokens = self.tokens("alpha")
         assert tokens == sorted(set(tokens)), f"the tokens do not rise: {tokens}"
         self.stop_primary(signal.SIGTERM)
-        wait_until(lambda: self.tokens(*STANDBYS), "an ordinary failover")
+        wait_until(self.standby_has_led, "an ordinary failover")
         print(f"{RESTARTS} restarts and {len(tokens)} terms of the primary, and no term of a standby; faults: {dict(counts)}")
 
 

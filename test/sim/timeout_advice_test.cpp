@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "zkrecipes/recipes/leader_election.hpp"
+#include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/testing/simulation.hpp"
 
 // Tests each row of the table in "Choosing a session timeout", as the manual has it.
@@ -163,19 +164,25 @@ struct steady_state {
   double least_lease;  ///< As a share of the timeout.
 };
 
-/// Watches a leader, and `standbys` further candidates, for ten timeouts without faults.
+/// Watches a holder, and `standbys` further contenders, for ten timeouts without faults.
+template <typename Recipe = leader_election>
 steady_state watch_renewals(const client_options& options, int standbys = 0) {
   simulation world({.servers = 3, .tick_time = 2s, .max_session_timeout = 120s});
   world.run_for(1s);
-  leadership term;
+  grant term;
   std::deque<client> clients;
-  std::deque<leader_election> elections;
+  std::deque<Recipe> contenders;
   for (int i = 0; i <= standbys; ++i) {
     clients.push_back(world.add_process().connect(options).value());
-    elections.push_back(leader_election(clients.back(), {.path = "/e"}));
-    elections.back().async_campaign([&term](result<leadership> won) {
+    contenders.push_back(Recipe(clients.back(), {.path = "/e"}));
+    const auto keep = [&term](auto won) {
       if (won) term = *std::move(won);
-    });
+    };
+    if constexpr (std::is_same_v<Recipe, mutex>) {
+      contenders.back().async_acquire(keep);
+    } else {
+      contenders.back().async_campaign(keep);
+    }
     world.run_for(2 * options.session_timeout);
   }
   const auto first = world.last_zxid();
@@ -192,7 +199,9 @@ steady_state watch_renewals(const client_options& options, int standbys = 0) {
 
 TEST(timeout_advice, only_a_long_timeout_without_tick_time_renews_more_often) {
   const auto expect = [](const client_options& options, long transactions, double least_lease) {
-    const auto seen = watch_renewals(options);
+    // A leader reads its idle watches again, which can cost the T/32 that the advice allows a busy client.
+    EXPECT_GE(watch_renewals(options).least_lease, least_lease - 1.0 / 32 - 0.01);
+    const auto seen = watch_renewals<mutex>(options);
     EXPECT_EQ(seen.transactions, transactions) << options.session_timeout / 1ms << " ms";
     EXPECT_NEAR(seen.least_lease, least_lease, 0.01) << options.session_timeout / 1ms << " ms";
   };

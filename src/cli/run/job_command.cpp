@@ -1,5 +1,6 @@
 #include <unistd.h>
 
+#include "cli/bulk/request_window.hpp"
 #include "cli/common/command_line.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"

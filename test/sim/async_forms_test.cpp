@@ -144,9 +144,22 @@ TEST(async_run, reports_an_overrun_of_stop_grace_only_to_a_term_that_has_asked_f
     EXPECT_EQ(errors->text, "");
     at.world.run_for(200ms);
     EXPECT_FALSE(at.lead.held());
-    EXPECT_EQ(errors->text.find("stop_grace") != std::string::npos, asks) << errors->text;
+    EXPECT_EQ(errors->text.empty(), !asks);
     EXPECT_EQ(at.end_term(), errc::cancelled);
+    EXPECT_EQ(errors->text.find("stop_grace") != std::string::npos, asks) << errors->text;
   }
+}
+
+TEST(async_run, reports_an_overrun_in_the_step_before_the_first_go_on) {
+  const auto errors = std::make_shared<background_errors>();
+  running at;
+  const auto observed = at.process.connect({.observer = errors}).value();
+  at.run(leader_election(observed, {.path = "/e"}));
+  at.stop.request_stop();
+  at.world.run_for(9s);
+  EXPECT_FALSE(at.lead.go_on());
+  EXPECT_EQ(at.end_term(), errc::cancelled);
+  EXPECT_NE(errors->text.find("stop_grace"), std::string::npos);
 }
 
 TEST(go_on, does_not_sleep_in_a_simulation_and_turns_false_before_the_lease_ends) {

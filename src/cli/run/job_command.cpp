@@ -1,6 +1,5 @@
 #include <unistd.h>
 
-#include "cli/bulk/request_window.hpp"
 #include "cli/common/command_line.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
@@ -30,7 +29,7 @@ void add_job_command(CLI::App& app, command_line& line) {
       if (!with) return exit_status::failure;
       set_default_id(options->id);
       const auto stored = (scheduled_job(*with, *options).*request)(operation_wait(*with));
-      if (code_of(stored) == errc::no_node) {
+      if (!stored && stored.error().code() == errc::no_node) {
         const auto found = read_lock_status(*with, options->path, operation_wait(*with));
         if (found && found->recipe == "leader_election")
           return complain(stored.error(), "to pause the failover of an election, use zkr pause and zkr resume");

@@ -77,7 +77,7 @@ class holders:
         return self.programs[client]
 
     def waits_for(self, first, second):
-        """A contender that waits sets a watch on the holder's znode."""
+        """A contender that waits sets a watch on the holder's znode. A candidate always watches the flag of a pause."""
         def says(program, within=PATIENCE_S):
             return program.stdout.readline() if select.select([program.stdout], [], [], within)[0] else None
 
@@ -86,7 +86,7 @@ class holders:
         assert says(holder) == b"holds\n", first
         waiter = self.acquire(path, *second)
         deadline = time.monotonic() + PATIENCE_S
-        while (said := says(waiter, 0.01)) is None and not re.search(rf"(?m)^{path}/.*0{{10}}$", ask(self.port, "wchp")):
+        while (said := says(waiter, 0.01)) is None and not re.search(rf"(?m)^{path}/(?!0-pause).*0{{10}}$", ask(self.port, "wchp")):
             assert time.monotonic() < deadline, (first, second)
         holder.stdin.write(b"\n")
         assert said or says(waiter) == b"holds\n", (first, second)

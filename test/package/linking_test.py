@@ -196,7 +196,7 @@ class components(user_project):
             self.assertEqual(self.output_of(program), "locked\ncrashed\nlocked\n")
 
     def assert_serves(self, client):
-        self.output_of(BUILD / "zkr", "create", "/greeting", "hello", env=client)
+        self.output_of(BUILD / "zkr", "create", "/greeting", "hello", env=client | {"ZKR_DEFAULT_ACL": "open"})
         self.assertEqual(self.output_of(BUILD / "zkr", "get", "/greeting", env=client), "hello")
 
     def test_server_serves_clients(self):

@@ -48,19 +48,18 @@ struct event_loop::impl {
   /// A forked child has the descriptors, but not the thread: what it sets or wakes would be its parent's.
   [[nodiscard]] bool takes_work() const noexcept { return process_number() == process && !finished; }
 
-  // With the mutex held.
+  // With the mutex held. An alarm that is too early stays, because run_due() then sets the next one. Most timers are
+  // cancelled, so this saves a system call for each.
   void arm() noexcept {
     const auto next = queue.next().value_or(no_deadline);
-    if (next == armed) return;
+    if (next >= armed) return;
     armed = next;
+    // A time of zero would disarm it; a time that has passed goes off at once.
+    const auto since_boot = std::max(next.time_since_epoch(), duration(1));
+    const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(since_boot);
     itimerspec spec{};
-    if (next != no_deadline) {
-      // A time of zero would disarm it; a time that has passed goes off at once.
-      const auto since_boot = std::max(next.time_since_epoch(), duration(1));
-      const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(since_boot);
-      spec.it_value.tv_sec = seconds.count();
-      spec.it_value.tv_nsec = (since_boot - seconds).count();
-    }
+    spec.it_value.tv_sec = seconds.count();
+    spec.it_value.tv_nsec = (since_boot - seconds).count();
     timerfd_settime(alarm.native_handle(), TFD_TIMER_ABSTIME, &spec, nullptr);
   }
 

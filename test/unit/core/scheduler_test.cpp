@@ -66,6 +66,17 @@ TEST(boot_scheduler, earlier_work_overtakes_later) {
   EXPECT_EQ(order, (std::vector{1, 2}));
 }
 
+TEST(boot_scheduler, the_alarm_of_cancelled_work_neither_runs_nor_loses_later_work) {
+  std::promise<time_point> ran;
+  boot_scheduler clock("test");
+  const auto at = clock.now() + 40ms;
+  clock.cancel(clock.schedule(at - 30ms, [] {}));
+  clock.schedule(at, [&] { ran.set_value(clock.now()); });
+  auto result = ran.get_future();
+  ASSERT_EQ(result.wait_for(30s), std::future_status::ready);
+  EXPECT_GE(result.get(), at);
+}
+
 TEST(boot_scheduler, past_work_runs_at_once_and_never_inside_the_call) {
   boot_scheduler clock("test");
   std::promise<std::thread::id> ran;

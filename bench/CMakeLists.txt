@@ -1,11 +1,9 @@
 find_package(CLI11 REQUIRED)
 
-# What bench/server and bench/server-load send to servers.
-foreach(program load attack)
-  add_executable(bench_${program} ${program}.cpp)
-  zkr_private_includes(bench_${program})
-  target_link_libraries(bench_${program} PRIVATE zkrecipes_core fmt::fmt CLI11::CLI11)
-endforeach()
+# What bench/server sends to servers.
+add_executable(bench_load load.cpp)
+zkr_private_includes(bench_load)
+target_link_libraries(bench_load PRIVATE zkrecipes_core fmt::fmt CLI11::CLI11)
 
 # What bench/client runs: the client beside bare calls of the C library.
 if(ZKRECIPES_HAS_LIBZOOKEEPER)
@@ -21,7 +19,7 @@ endif()
 add_executable(zkr_peer_bench peers/peer_bench.cpp)
 target_link_libraries(zkr_peer_bench PRIVATE zkrecipes fmt::fmt)
 
-# The proxy that delays each round trip, and can limit the bandwidth and count the traffic.
+# The proxy that delays each round trip, and counts the traffic.
 add_executable(bench_delay delay.cpp)
 target_compile_features(bench_delay PRIVATE cxx_std_20)
 
@@ -50,14 +48,9 @@ endif()
 add_executable(bench_bystanders bystanders.cpp)
 target_link_libraries(bench_bystanders PRIVATE zkrecipes)
 
-# The clients of bench/slow-link, bench/slow-disk and bench/server-restart.
-foreach(program loading_leader writing_leader holders)
-  add_executable(bench_${program} ${program}.cpp)
-  target_link_libraries(bench_${program} PRIVATE zkrecipes fmt::fmt)
-endforeach()
-
-add_library(bench_slow_sync MODULE slow_sync.cpp)
-set_target_properties(bench_slow_sync PROPERTIES PREFIX "" SUFFIX "")
+# The clients of bench/server-restart.
+add_executable(bench_holders holders.cpp)
+target_link_libraries(bench_holders PRIVATE zkrecipes fmt::fmt)
 
 # Everything that bench/all runs.
 get_property(programs DIRECTORY PROPERTY BUILDSYSTEM_TARGETS)

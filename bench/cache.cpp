@@ -1,8 +1,6 @@
 // A tree in memory, for bench/cache: calls until it is complete, then waits for the end of standard input.
 //
 //   cache HOSTS PATH [EXCLUDE]     with EXCLUDE by one-shot watches; prints the seconds that it took, the nodes, and the memory that came with it; a line of JSON
-//
-// After a line on standard input, it prints the 99th percentile of the lag of the changes since the load, for bench/cache --busy.
 
 #include <fmt/format.h>
 #include <malloc.h>
@@ -10,7 +8,6 @@
 #include <chrono>
 #include <fstream>
 #include <iostream>
-#include <numeric>
 
 #include "zkrecipes/recipes/tree_cache.hpp"
 
@@ -33,17 +30,6 @@ std::size_t count(const zkr::cached_node& of) {
   return all;
 }
 
-/// Counts each changed znode by its age in milliseconds. The data starts with the time of the write, and the tree keeps its shape.
-void count_lags(const zkr::cached_node& was, const zkr::cached_node& is, std::vector<std::size_t>& lags) {
-  if (&was == &is) return;
-  if (was.node != is.node) {
-    const std::chrono::nanoseconds written(std::atoll(is.node->data.c_str()));
-    const auto lag = (std::chrono::steady_clock::now().time_since_epoch() - written) / std::chrono::milliseconds(1);
-    ++lags[std::min(static_cast<std::size_t>(lag), lags.size() - 1)];
-  }
-  for (std::size_t i = 0; i < is.children.size(); ++i) count_lags(*was.children.at(i), *is.children[i], lags);
-}
-
 }  // namespace
 
 int main(int argc, char** words) {
@@ -55,17 +41,9 @@ int main(int argc, char** words) {
   zkr::tree_cache cache(zk, {.path = words[2], .exclude = exclude, .max_nodes = 1'000'000});
   cache.start({.timeout = std::chrono::minutes(10)}).value();
   const std::chrono::duration<double> took = std::chrono::steady_clock::now() - began;
-  auto snapshot = cache.snapshot();
+  const auto snapshot = cache.snapshot();
   fmt::print("{{\"seconds\": {:.3f}, \"nodes\": {}, \"resident_kb\": {}, \"live_kb\": {}}}\n", took.count(),
              count(*snapshot->root), resident_kb() - resident, live_kb() - live);
   std::fflush(stdout);
-  std::vector<std::size_t> lags(60'000);
-  auto watching = cache.observe([&lags, last = snapshot->root](const zkr::tree_snapshot& now) mutable {
-    count_lags(*std::exchange(last, now.root), *now.root, lags);
-  });
-  snapshot = nullptr;
   std::cin.get();
-  watching = {};
-  std::partial_sum(lags.begin(), lags.end(), lags.begin());
-  fmt::print("{}\n", std::lower_bound(lags.begin(), lags.end(), lags.back() * 99 / 100) - lags.begin());
 }

@@ -1,9 +1,8 @@
-// The proxy that puts a server at a distance. Usage: bench_delay SERVER_PORT DELAY_US [MBIT_PER_SECOND]
+// The proxy that puts a server at a distance. Usage: bench_delay SERVER_PORT DELAY_US
 //
 // It listens on a free port of 127.0.0.1, prints that port, and forwards connections until its standard input is closed.
 // Requests pass at once, and all that the server sends is held for the whole delay. Clients cannot tell that from half the
-// delay in each direction, and it needs half as many timers. The bandwidth applies to each direction of each
-// connection, and 0 means no limit.
+// delay in each direction, and it needs half as many timers.
 //
 // Each line of its standard input is a command. It prints the counts of traffic.hpp as JSON, and then obeys:
 //
@@ -47,8 +46,7 @@ struct direction {
   int from = -1;
   int to = -1;
   steady::duration delay = {};
-  std::size_t mbit = 0;
-  steady::time_point busy_until = {};  ///< When the link has carried all that was received so far.
+  steady::time_point hold_until = {};  ///< The delay does not begin before this time.
   std::deque<chunk> held = {};
   bool reading = true;
   bool blocked = false;  ///< The receiver's buffer is full.
@@ -60,16 +58,9 @@ struct direction {
     const auto count = ::recv(from, buffer.data(), buffer.size(), MSG_DONTWAIT);
     if (count < 0 && errno == EAGAIN) return;
     reading = count > 0;
-    std::string_view left(buffer.data(), reading ? static_cast<std::size_t>(count) : 0);
-    const std::int64_t depth = measure(left);
-    busy_until = std::max(busy_until, steady::now());
-    do {
-      // A large reply arrives gradually, in pieces that take the link 4 ms each.
-      const auto piece = mbit == 0 ? left : left.substr(0, mbit * 500);
-      if (mbit != 0) busy_until += std::chrono::nanoseconds(piece.size() * 8000 / mbit);
-      held.push_back({busy_until + delay, std::string(piece), depth});
-      left.remove_prefix(piece.size());
-    } while (!left.empty());
+    const std::string_view bytes(buffer.data(), reading ? static_cast<std::size_t>(count) : 0);
+    const std::int64_t depth = measure(bytes);
+    held.push_back({std::max(hold_until, steady::now()) + delay, std::string(bytes), depth});
   }
 
   /// Sends the chunks that are due. Returns false when the connection has ended.
@@ -103,7 +94,7 @@ struct connection {
   zkr::bench::connection_meter meter = {};
 
   void receive_requests(controls& all) {
-    ways[0].busy_until = std::max(ways[0].busy_until, all.hold_requests_until);
+    ways[0].hold_until = all.hold_requests_until;
     ways[0].receive([&](std::string_view bytes) {
       meter.from_client(bytes, all.counts);
       if (!all.paused && !all.pause_at.empty() && bytes.find(all.pause_at) != std::string_view::npos) {
@@ -158,7 +149,7 @@ sockaddr_in loopback(std::uint16_t port) {
 
 sockaddr* generic(sockaddr_in& address) { return reinterpret_cast<sockaddr*>(&address); }
 
-void forward(int listener, sockaddr_in server, steady::duration delay, std::size_t mbit) {
+void forward(int listener, sockaddr_in server, steady::duration delay) {
   std::vector<connection> connections;
   std::vector<pollfd> polled;
   controls all;
@@ -195,8 +186,8 @@ void forward(int listener, sockaddr_in server, steady::duration delay, std::size
       const int client = checked(::accept(listener, nullptr, nullptr), "accept");
       const int upstream = tcp_socket();
       checked(::connect(upstream, generic(server), sizeof server), "connect");
-      connections.push_back({.ways = {{{.from = client, .to = upstream, .mbit = mbit},
-                                       {.from = upstream, .to = client, .delay = delay, .mbit = mbit}}}});
+      connections.push_back(
+          {.ways = {{{.from = client, .to = upstream}, {.from = upstream, .to = client, .delay = delay}}}});
     }
   }
 }
@@ -204,8 +195,8 @@ void forward(int listener, sockaddr_in server, steady::duration delay, std::size
 }  // namespace
 
 int main(int argc, char** argv) try {
-  if (argc != 3 && argc != 4) {
-    std::cerr << "usage: bench_delay SERVER_PORT DELAY_US [MBIT_PER_SECOND]\n";
+  if (argc != 3) {
+    std::cerr << "usage: bench_delay SERVER_PORT DELAY_US\n";
     return 2;
   }
   checked(::prctl(PR_SET_TIMERSLACK, 1UL), "prctl");  // By default, a timer may be 50 us late.
@@ -217,7 +208,7 @@ int main(int argc, char** argv) try {
   checked(::getsockname(listener, generic(address), &size), "getsockname");
   std::cout << ntohs(address.sin_port) << '\n' << std::flush;
   forward(listener, loopback(static_cast<std::uint16_t>(std::stoi(argv[1]))),
-          std::chrono::microseconds(std::stol(argv[2])), argc == 4 ? std::stoul(argv[3]) : 0);
+          std::chrono::microseconds(std::stol(argv[2])));
 } catch (const std::exception& why) {
   std::cerr << "bench_delay: " << why.what() << '\n';
   return 1;

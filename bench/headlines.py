@@ -19,12 +19,13 @@ def table(pages: Pages) -> str:
     def both(block: str, title: str, unit: float) -> list[str]:
         return [rounded(row(block, title)[client], unit) for client in ("zkrecipes", "Curator")]
 
+    timeout = pages.read("failover").split("\n\n")[1].partition(". ")[0] + "."
     network = "The server is 1 ms away, and does not sync its log to disk."
     return report.table(["time to", "zkrecipes", "Curator", "condition"], [
         ["replace a leader after `kill -9`", *both("failover", "`kill -9`", MILLISECONDS),
          "[`close_on_crash`](docs/operating/failover.md) is set, and only the process dies. If its whole container dies, the next row applies."],
         ["replace a leader whose host is cut off", *both("failover", "partition, counted from its start", MILLISECONDS),
-         "The session timeout is 20 s, which is half of the default."],
+         timeout],
         ["replace it on a tuned ensemble", rounded(row("host-failure-price", "4 s")["failover"], SECONDS), "",
          "The session timeout is 4 s, which needs [a short tick](docs/operating/fast_failover.md)."],
         ["acquire and release a free lock", *both("distance", "acquire and release, uncontended", MICROSECONDS), network],

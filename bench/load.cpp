@@ -1,23 +1,19 @@
-// A client that costs little: what bench/server and bench/server-load measure servers with.
+// A client that costs little: what bench/server measures servers with.
 //
 //   load fill  --port P --nodes N --bytes B           makes /bench and N nodes below it
 //   load run   --port P --pid SERVER ...              requests for some seconds; prints one line of JSON
 //   load sync  --folder F --bytes B --seconds S       appends to a file and syncs it, again and again; the same
 //
-// `run` keeps a fixed number of requests in flight on each connection. With --every it sends one at each multiple of
-// that time instead (until SIGTERM, if that comes first), whether the last one was answered or not; latencies count from that moment, so that a server that
-// stands still is charged for all requests that it kept waiting.
+// `run` keeps a fixed number of requests in flight on each connection.
 
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <poll.h>
 #include <sys/epoll.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <chrono>
-#include <csignal>
 #include <cstdlib>
 #include <ctime>
 #include <deque>
@@ -35,7 +31,6 @@ using bench::check;
 using bench::client;
 using bench::fail;
 using steady = std::chrono::steady_clock;
-using std::chrono::microseconds;
 using std::chrono::nanoseconds;
 
 /// What a run is asked to do.
@@ -49,7 +44,6 @@ struct settings {
   std::size_t bytes = 100;
   double warm_s = 0.2;
   double seconds = 0.6;
-  std::int64_t every_us = 0;
   std::string folder = ".";
 };
 
@@ -123,13 +117,9 @@ class measurement {
     if (operations_ == 0) begin(now);
     ++operations_;
     latencies_.push_back(static_cast<float>(std::chrono::duration<double, std::micro>(now - sent).count()));
-    const auto second = static_cast<std::size_t>(std::max(0.0, std::chrono::duration<double>(sent - began_).count()));
-    if (seconds_.size() <= second) seconds_.resize(second + 1);
-    seconds_[second] = latencies_.size();
     last_ = now;
     return now < until_;
   }
-  [[nodiscard]] bool is_over(steady::time_point now) const noexcept { return now >= until_; }
 
   void print() {
     const nanoseconds cpu = cpu_of(pid_) - cpu_before_;
@@ -137,37 +127,17 @@ class measurement {
       errno = 0;
       fail("the server answered nothing");
     }
-    const float worst_us = worst_second();
     std::sort(latencies_.begin(), latencies_.end());
-    const auto at = [&](double part) { return part_of(latencies_, part); };
     const double elapsed_s = std::chrono::duration<double>(last_ - began_).count();
     fmt::print(
         "{{\"operations\": {}, \"seconds\": {:.6f}, \"per_second\": {:.0f}, \"cpu_us\": {:.4f}, "
-        "\"p50_us\": {:.1f}, \"p99_us\": {:.1f}, \"max_us\": {:.1f}, \"worst_second_p99_us\": {:.1f}}}\n",
+        "\"p50_us\": {:.1f}}}\n",
         operations_, elapsed_s, static_cast<double>(operations_) / elapsed_s,
-        std::chrono::duration<double, std::micro>(cpu).count() / static_cast<double>(operations_), at(0.5), at(0.99),
-        latencies_.back(), worst_us);
+        std::chrono::duration<double, std::micro>(cpu).count() / static_cast<double>(operations_),
+        latencies_[(latencies_.size() - 1) / 2]);
   }
 
  private:
-  static float part_of(const std::vector<float>& sorted, double part) {
-    return sorted[static_cast<std::size_t>(part * static_cast<double>(sorted.size() - 1))];
-  }
-  /// The largest of the 99th percentiles of each second. Latencies stand in the order of sending.
-  [[nodiscard]] float worst_second() const {
-    float worst = 0;
-    std::size_t from = 0;
-    for (const std::size_t until : seconds_) {
-      if (until <= from) continue;
-      std::vector<float> one(latencies_.begin() + static_cast<std::ptrdiff_t>(from),
-                             latencies_.begin() + static_cast<std::ptrdiff_t>(until));
-      std::sort(one.begin(), one.end());
-      worst = std::max(worst, part_of(one, 0.99));
-      from = until;
-    }
-    return worst;
-  }
-
   static steady::duration to_duration(double seconds) {
     return std::chrono::duration_cast<steady::duration>(std::chrono::duration<double>(seconds));
   }
@@ -184,7 +154,6 @@ class measurement {
   nanoseconds cpu_before_{};
   std::uint64_t operations_ = 0;
   std::vector<float> latencies_;
-  std::vector<std::size_t> seconds_;  ///< Where each second ends in `latencies_`.
 };
 
 /// A connection of a run, with the times at which its unanswered requests were sent, in order.
@@ -238,39 +207,6 @@ int run(const settings& asked) {
   return 0;
 }
 
-volatile std::sig_atomic_t stopped = 0;
-
-int run_paced(const settings& asked) {
-  struct sigaction stop {};
-  stop.sa_handler = [](int) { stopped = 1; };
-  ::sigaction(SIGTERM, &stop, nullptr);
-  request_maker requests(asked);
-  lane one(asked.port);
-  measurement counted(asked);
-  const microseconds every(asked.every_us);
-  auto next = steady::now();
-  const auto is_over = [&] { return counted.is_over(next) || stopped != 0; };
-  while (!is_over() || !one.sent.empty()) {
-    const auto now = steady::now();
-    for (; next <= now && !is_over(); next += every) {
-      requests.add_to(one.to);
-      one.sent.push_back(next);
-    }
-    one.to.flush();
-    pollfd readable{one.to.socket(), POLLIN, 0};
-    const auto left = std::chrono::duration_cast<nanoseconds>(std::max(next - steady::now(), steady::duration()));
-    const timespec wait{left.count() / 1'000'000'000, left.count() % 1'000'000'000};
-    if (::ppoll(&readable, 1, is_over() ? nullptr : &wait, nullptr) <= 0) continue;
-    one.to.receive([&](std::string_view reply) {
-      check(reply);
-      counted.answered(one.sent.front(), steady::now());
-      one.sent.pop_front();
-    });
-  }
-  counted.print();
-  return 0;
-}
-
 // ---- sync -----------------------------------------------------------------------------------------------------------
 
 int sync_file(const settings& asked) {
@@ -309,12 +245,11 @@ int main(int count, char** words) {
     made->add_option("--bytes", asked.bytes, "data of a node");
     made->add_option("--warm", asked.warm_s, "seconds before the measurement");
     made->add_option("--seconds", asked.seconds);
-    made->add_option("--every", asked.every_us, "microseconds from one request to the next");
     made->add_option("--folder", asked.folder);
     made->callback([&asked, does] { std::exit(does(asked)); });
   };
   command("fill", fill);
-  command("run", [](const settings& what) { return what.every_us > 0 ? run_paced(what) : run(what); });
+  command("run", run);
   command("sync", sync_file);
   CLI11_PARSE(app, count, words);
 }

@@ -1,7 +1,8 @@
-// The zkrecipes side of bench/work-queue. Usage: bench_queue HOST:PORT PATH drain|steady DEPTH SECONDS WORKERS BATCH
+// The zkrecipes side of bench/work-queue. Usage: bench_queue HOST:PORT PATH drain|steady DEPTH SECONDS CLIENTS THREADS BATCH
 //
 // It fills a queue, prints READY, waits for a line, works, and prints the number of finished tasks and the time as JSON.
 // `drain` empties the queue. `steady` first puts as many tasks as it then takes, so that the depth stays the same.
+// Each client has one work_queue, which its threads share.
 #include <fmt/format.h>
 
 #include <atomic>
@@ -68,7 +69,7 @@ int main(int argc, char** argv) try {
   workload all;
   all.steady = words.at(3) == "steady";
   all.depth = std::stoul(words.at(4));
-  all.batch = std::stoul(words.at(7));
+  all.batch = std::stoul(words.at(8));
   std::vector<zkr::client> clients;
   std::vector<zkr::work_queue> queues;
   for (auto left = std::stoi(words.at(6)); left > 0; --left) {
@@ -85,8 +86,9 @@ int main(int argc, char** argv) try {
   all.until = began + std::chrono::milliseconds(std::lround(std::stod(words.at(5)) * 1000));
   {
     std::vector<std::jthread> workers;
-    workers.reserve(queues.size());
-    for (auto& queue : queues) workers.emplace_back([&] { work(queue, all); });
+    for (auto& queue : queues) {
+      for (auto left = std::stoi(words.at(7)); left > 0; --left) workers.emplace_back([&] { work(queue, all); });
+    }
   }
   const std::chrono::duration<double> took = bench_clock::now() - began;
   std::cout << fmt::format(R"({{"tasks": {}, "seconds": {}}})", all.finished.load(), took.count()) << std::endl;

@@ -12,6 +12,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[1]
 BUILD = pathlib.Path(os.environ.get("ZKR_BENCH_BUILD", ROOT / "build/release")).resolve()
 BLOCKS = os.environ.get("ZKR_BENCH_BLOCKS")
 ROUNDS = 5  # the fewest rounds of a published figure
+DEFAULT_SESSION_S = 40  # client_options::session_timeout
 
 
 class Median(float):

@@ -73,6 +73,17 @@ def version(address: str, port: int) -> str:
     return found[1] if found else sys.exit(f"the server on port {port} does not report its version")
 
 
+def check_session_timeout(address: str, port: int, timeout_ms: int) -> None:
+    """Exits unless the server accepts this session timeout as it is."""
+    with socket.create_connection((address, port), PATIENCE_S) as to, to.makefile("rb") as replies:
+        to.sendall(struct.pack(">iiqiqi16s?", 45, 0, 0, timeout_ms, 0, 16, bytes(16), False))
+        negotiated = struct.unpack_from(">i", replies.read(41), 8)[0]
+        to.sendall(struct.pack(">iii", 8, 1, -11))  # closeSession
+        replies.read(20)
+    if negotiated != timeout_ms:
+        sys.exit(f"the server {address}:{port} changes a session timeout of {timeout_ms} ms to {negotiated} ms")
+
+
 def round_trip_us(port: int, pings: int = 50) -> float:
     """Measures the median time of a ping."""
     times = []
@@ -88,8 +99,8 @@ def round_trip_us(port: int, pings: int = 50) -> float:
 class counting_proxy(subprocess.Popen[str]):
     """A running bench_delay. The comment in delay.cpp lists its commands."""
 
-    def __init__(self, port: int, delay_us: float, mbit: int = 0) -> None:
-        super().__init__([str(BUILD / "bench/bench_delay"), str(port), str(round(delay_us)), str(mbit)],
+    def __init__(self, port: int, delay_us: float) -> None:
+        super().__init__([str(BUILD / "bench/bench_delay"), str(port), str(round(delay_us))],
                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         assert self.stdout
         self.port = int(self.stdout.readline())
@@ -101,8 +112,8 @@ class counting_proxy(subprocess.Popen[str]):
 
 
 @contextlib.contextmanager
-def proxy(port: int, delay_us: float, mbit: int = 0) -> Iterator[int]:
-    with counting_proxy(port, delay_us, mbit) as running:
+def proxy(port: int, delay_us: float) -> Iterator[int]:
+    with counting_proxy(port, delay_us) as running:
         yield running.port
 
 

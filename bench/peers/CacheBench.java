@@ -32,18 +32,12 @@ class CacheBench {
         CuratorCache cache = CuratorCache.build(client, words[1]);
         cache.listenable().addListener(CuratorCacheListener.builder().forInitialized(complete::countDown).build());
         cache.start();
-        // Under steady writes, Curator never reports that it is initialized.
-        int nodes = Integer.getInteger("nodes", Integer.MAX_VALUE);
-        while (!complete.await(5, java.util.concurrent.TimeUnit.MILLISECONDS) && cache.size() < nodes) continue;
+        complete.await();
         double seconds = (System.nanoTime() - began) / 1e9;
         live = liveKb() - live;
         System.out.printf("{\"seconds\": %.3f, \"nodes\": %d, \"resident_kb\": %d, \"live_kb\": %d}%n", seconds, cache.size(),
                           residentKb() - resident, live);
-        var lags = new java.util.concurrent.ConcurrentLinkedQueue<Long>();
-        cache.listenable().addListener(CuratorCacheListener.builder().forChanges((was, is) ->
-            lags.add((System.nanoTime() - Long.parseLong(new String(is.getData()).trim())) / 1000000)).build());
         System.in.read();
-        System.out.println(lags.stream().sorted().skip(lags.size() * 99L / 100).findFirst().orElse(0L));
         System.exit(0);
     }
 }

@@ -10,7 +10,7 @@ import org.apache.curator.framework.state.ConnectionState;
 import org.apache.curator.retry.ExponentialBackoffRetry;
 import org.apache.zookeeper.CreateMode;
 
-/** Curator's side of bench/work-queue: a DistributedQueue with a lock path. Arguments: HOST:PORT PATH drain DEPTH SECONDS WORKERS THREADS. */
+/** Curator's side of bench/work-queue: a DistributedQueue with a lock path. Arguments: HOST:PORT PATH drain DEPTH SECONDS CLIENTS THREADS. */
 public class QueueBench {
   static final QueueSerializer<byte[]> BYTES = new QueueSerializer<>() {
     public byte[] serialize(byte[] item) { return item; }

@@ -53,14 +53,14 @@ class ZooKeeper:
             file = directory / f"member-{number}/zoo.cfg"
             text = re.sub(r"server\.(\d)=[\d.]+", lambda line: f"server.{line[1]}={self.hosts[int(line[1]) - 1].address}", file.read_text())
             file.write_text(text.replace("127.0.0.1", host.address) + "\n".join(settings))
-        starts = [self.control("start", host) for host in self.hosts]
+        starts = [self.control("start", host, "--new") for host in self.hosts]
         if any(one.wait() for one in starts):
             sys.exit("the servers did not start")
         wait_until(self.leader, "a ZooKeeper leader")
 
-    def control(self, action: str, host: Host) -> subprocess.Popen[bytes]:
+    def control(self, action: str, host: Host, *options: str) -> subprocess.Popen[bytes]:
         return subprocess.Popen([*host.prefix, TOOL, "--timeout", "120s", "ensemble", action, "--dir", str(self.directory),
-                                 "--member", str(self.hosts.index(host) + 1)], env=ENVIRONMENT, stdout=subprocess.DEVNULL)
+                                 "--member", str(self.hosts.index(host) + 1), *options], env=ENVIRONMENT, stdout=subprocess.DEVNULL)
 
     def restart(self, host: Host) -> None:
         if self.control("stop", host).wait() or self.control("start", host).wait():

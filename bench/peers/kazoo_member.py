@@ -17,7 +17,7 @@ def now_ns() -> int:
 
 def main() -> None:
     name = sys.stdin.readline().split()[1]
-    client = KazooClient(os.environ["ZKR_SERVERS"], timeout=20)
+    client = KazooClient(os.environ["ZKR_SERVERS"], timeout=40)
     client.start()
     changed, leaving = threading.Event(), threading.Event()
 

@@ -1,4 +1,4 @@
-"""kazoo's side of bench/work-queue: a LockingQueue. Arguments: HOST:PORT PATH drain DEPTH SECONDS WORKERS 1.
+"""kazoo's side of bench/work-queue: a LockingQueue. Arguments: HOST:PORT PATH drain DEPTH SECONDS CLIENTS 1.
 
 Each worker is a process of its own, so that the workers do not share Python's global lock.
 """

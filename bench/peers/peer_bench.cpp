@@ -11,6 +11,7 @@
 //   lock-queue        N waiters of K clients queue for one lock; from a release's call to the next grant, at constant length
 //   get-pipelined     N reads of 100 bytes, 1,000 in flight
 //   set-pipelined     the same with writes
+//   get-all           like get-pipelined, with 100 reads in each call of get_all()
 //   connect-lock      connects a new client and acquires a lock, N times or for half a second
 //   cache-load        loads the whole tree into a tree_cache; append a chroot to HOST:PORT to choose a subtree
 //   wait              like lock-uncontended, but waits for each release's answer
@@ -19,7 +20,7 @@
 //
 // In the three handoff phases, each holder holds for HOLD_US, and a leader for at least 20 ms.
 // The session timeout is 10 s without SESSION_MS, and the library's default if SESSION_MS is 0.
-// This file also compiles against the headers of commit 5afbb5e, for bench/peers/run --older.
+// This file also compiles against the previous release's headers, for bench/compare.
 
 #include <fmt/format.h>
 #include <unistd.h>
@@ -80,6 +81,11 @@ void show(std::string_view phase, std::vector<double> us, steady::duration all) 
   std::sort(us.begin(), us.end());
   fmt::print("{} n={} seconds={:.4f} median_us={:.1f} p99_us={:.1f}\n", phase, us.size(), seconds(all).count(),
              us[us.size() / 2], us[us.size() * 99 / 100]);
+}
+
+void show_rate(std::string_view phase, std::size_t count, seconds all) {
+  fmt::print("{} n={} seconds={:.4f} ops_per_s={:.0f}\n", phase, count, all.count(),
+             static_cast<double>(count) / all.count());
 }
 
 double us_since(steady::time_point then) { return microseconds(steady::now() - then).count(); }
@@ -290,9 +296,33 @@ void pipelined(const settings& asked) {
   }
   std::unique_lock mine(guard);
   changed.wait(mine, [&] { return under_way == 0; });
-  const auto took = seconds(steady::now() - began).count();
-  fmt::print("{} n={} seconds={:.4f} ops_per_s={:.0f}\n", asked.phase, asked.count, took,
-             static_cast<double>(asked.count) / took);
+  show_rate(asked.phase, asked.count, steady::now() - began);
+}
+
+void read_in_batches(const settings& asked) {
+  constexpr std::size_t batch = 100;
+  constexpr std::ptrdiff_t calls_in_flight = 10;
+  auto client = connect(asked);
+  (void)client.create("/benchget", std::string(100, 'x'));
+  const std::vector<std::string> paths(batch, "/benchget");
+  const std::size_t calls = (asked.count + batch - 1) / batch;
+  mark();
+  std::deque<std::future<void>> in_flight;
+  const auto began = steady::now();
+  for (std::size_t i = 0; i < calls; ++i) {
+    if (std::ssize(in_flight) == calls_in_flight) {
+      in_flight.front().get();
+      in_flight.pop_front();
+    }
+    std::promise<void> done;
+    in_flight.push_back(done.get_future());
+    client.async_get_all(paths, [done = std::move(done)](const auto& got) mutable {
+      for (const auto& one : got.value()) (void)one.value();
+      done.set_value();
+    });
+  }
+  for (auto& one : in_flight) one.get();
+  show_rate(asked.phase, calls * batch, steady::now() - began);
 }
 
 /// Measures the time from one task to the next.
@@ -361,6 +391,8 @@ int main(int count, char** words) {
     leader_handoff(asked);
   } else if (asked.phase == "get-pipelined" || asked.phase == "set-pipelined") {
     pipelined(asked);
+  } else if (asked.phase == "get-all") {
+    read_in_batches(asked);
   } else if (asked.phase == "connect-lock") {
     connect_and_lock(asked);
   } else if (asked.phase == "cache-load") {

@@ -10,7 +10,7 @@
 #include "support/eventually.hpp"
 #include "zkrecipes/server.hpp"
 
-// Small forms of what bench/server-load measures, without times: what is done to a server by some is nothing to others.
+// A client that attacks the server must not affect the other clients.
 namespace zkr::testing {
 namespace {
 

@@ -10,7 +10,8 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "bench"))
 
 import headlines
-from pages import PAGES, Pages, describe_origins
+import report
+from pages import PAGES, Pages
 
 
 class measured_blocks_test(unittest.TestCase):
@@ -23,13 +24,9 @@ class measured_blocks_test(unittest.TestCase):
         pages = Pages(ROOT)
         self.assertMultiLineEqual(pages.read("headlines"), headlines.table(pages))
 
-    def test_the_manual_names_the_release_and_not_the_commit_of_each_part(self):
-        pages = Pages(ROOT)
-        self.assertMultiLineEqual(pages.read("origin"), describe_origins(pages.origins()))
-        for origin in pages.origins().values():
-            self.assertRegex(origin.release, r"^\d+\.\d+\.\d+")
-            self.assertNotIn(origin.commit, pages.read("origin"))
-            self.assertEqual(pages.read("origin").count(origin.machine), 1)
+    def test_the_benchmarks_know_the_default_session_timeout(self):
+        header = (ROOT / "include/zkrecipes/client_options.hpp").read_text("utf-8")
+        self.assertIn(f" session_timeout = std::chrono::seconds({report.DEFAULT_SESSION_S});", header)
 
     def test_a_headline_has_two_significant_digits(self):
         for cell, unit, expected in (("17,371 [15,713–19,706]", headlines.MILLISECONDS, "17 s"), ("1,530", headlines.MICROSECONDS, "1.5 ms"),

@@ -52,6 +52,10 @@ target_link_libraries(bench_bystanders PRIVATE zkrecipes)
 add_executable(bench_holders holders.cpp)
 target_link_libraries(bench_holders PRIVATE zkrecipes fmt::fmt)
 
+# The candidates of bench/steering.
+add_executable(bench_steering steering.cpp)
+target_link_libraries(bench_steering PRIVATE zkrecipes fmt::fmt)
+
 # Everything that bench/all runs.
 get_property(programs DIRECTORY PROPERTY BUILDSYSTEM_TARGETS)
 add_custom_target(benchmarks)

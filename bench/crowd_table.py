@@ -24,7 +24,7 @@ class Workload(NamedTuple):
 
 
 class Target(NamedTuple):
-    """A bound at a particular size. Those with a `text` are the rows of the manual's table."""
+    """A bound at a particular size. Those with a `text` are the rows of the table in bench/README.md."""
     title: str
     size: int
     measure: str

@@ -94,8 +94,16 @@ class timeout_advice(operators_test):
 
     def test_a_lower_maximum_is_a_problem_only_for_a_timeout_that_was_chosen(self):
         server = self.with_sessions(conf="tickTime=1000\nsyncLimit=3\nmaxSessionTimeout=30000\n")
-        self.assertNotIn("instead of the requested", self.says("doctor", servers=[server])[1])
-        self.assertIn("30s instead of the requested 35s", self.says("--session-timeout", "35s", "doctor", servers=[server])[1])
+        choices = [(["--servers", server], {}),
+                   (["--servers", server, "--session-timeout", "40s"], {}),
+                   (["--servers", f"zk://{server}?session_timeout=40s"], {}),
+                   ([], {"ZKR_SERVERS": f"zk://{server}?session_timeout=40s"}),
+                   (["--servers", server], {"ZKR_SESSION_TIMEOUT": "40s"})]
+        for number, (options, env) in enumerate(choices):
+            for command in (["doctor"], ["elect", "/e", "--", "true"]):
+                run = self.zkr(*options, *command, env=env)
+                warns = re.search(rb"30s instead of (the requested )?40s", run.stdout + run.stderr)
+                self.assertEqual(bool(warns), number != 0, run)
 
     def test_servers_that_do_not_allow_the_timeout(self):
         self.assertIn("and set maxSessionTimeout=39000 in zoo.cfg", self.advice(self.configured(2, 5, 30), 60))

@@ -51,10 +51,6 @@ inline constexpr std::size_t unlimited_request_bytes = 1'000'000'000;
 int reject_servers(const connection_settings& with, int status);
 
 [[nodiscard]] client_options make_client_options(const connection_settings& with);
-/// Returns true if a negotiated session timeout deserves a warning. Servers may lower the default, which nobody has chosen.
-[[nodiscard]] inline bool is_unexpected_timeout(duration negotiated, duration requested) {
-  return negotiated > requested || (negotiated < requested && requested != client_options().session_timeout);
-}
 
 /// The result of an attempt to open a client.
 struct connect_outcome {

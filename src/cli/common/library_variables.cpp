@@ -27,6 +27,11 @@ std::string_view variable_text(const char* name) {
   return value != nullptr ? value : "";
 }
 
+bool is_in_uri(const connection_settings& with, const std::string& option) {
+  const auto follows = [&](char lead) { return with.uri.find(lead + option + '=') != std::string::npos; };
+  return follows('?') || follows('&');
+}
+
 /// Whether the command line or the file of defaults has set a client option.
 bool has_own_value(const connection_settings& with, const std::string& option) {
   if (option == "session_timeout" && with.session_timeout) return true;
@@ -35,8 +40,7 @@ bool has_own_value(const connection_settings& with, const std::string& option) {
     const auto trusted = with.tls->ca_file + with.tls->ca_folder;
     if (!trusted.empty() && trusted != variable_text("ZKR_TLS_CA_FILE")) return true;
   }
-  const auto follows = [&](char lead) { return with.uri.find(lead + option + '=') != std::string::npos; };
-  return with.uri != variable_text("ZKR_SERVERS") && (follows('?') || follows('&'));
+  return with.uri != variable_text("ZKR_SERVERS") && is_in_uri(with, option);
 }
 
 }  // namespace
@@ -82,6 +86,10 @@ int require_named_servers(const connection_settings& with) {
   return exit_with(exit_status::usage,
                    "no servers are named, and this command has no default; give --servers, or set ZKR_SERVERS, which "
                    "sudo and cron do not pass on");
+}
+
+bool has_chosen_timeout(const connection_settings& with) {
+  return with.session_timeout || is_in_uri(with, "session_timeout") || !variable_text("ZKR_SESSION_TIMEOUT").empty();
 }
 
 bool may_close_on_crash() { return variable_text("ZKR_CLOSE_ON_CRASH") != "false"; }

@@ -6,6 +6,7 @@
 #include <future>
 #include <map>
 
+#include "cli/common/library_variables.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/inspect/diagnosis.hpp"
@@ -78,7 +79,7 @@ void examine_timeouts(const check_context& context, const std::vector<session_pr
                              "minSessionTimeout below two ticks",
                              format_duration(std::max<duration>(granted, least)))}]
           .push_back(one.server.name);
-    } else if (is_unexpected_timeout(granted, asked)) {
+    } else if (granted < asked && has_chosen_timeout(context.with)) {
       by_advice[{fmt::format("negotiates a session timeout of {} instead of the requested {}", format_duration(granted),
                              format_duration(asked)),
                  fmt::format(

@@ -103,7 +103,8 @@ class other_client {
         zkr::read_tree(*client_, "/", {.read = zkr::read_tree_options::content::data, .keep_going = true}, limit());
     if (!all) return;
     for (const auto& one : *all) {
-      if (one.path.starts_with("/zookeeper")) continue;
+      // A write to a claim or its epoch ends the term, and the controller begins its work only after some seconds.
+      if (one.path.starts_with("/zookeeper") || one.path.starts_with("/controller")) continue;
       // It is no fault if the sample was faster, or if an ACL protects the znode.
       (void)client_->set(one.path, one.data, one.stat.version, limit());
       if (!publishes || one.data.empty()) continue;

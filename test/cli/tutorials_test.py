@@ -39,11 +39,11 @@ class tutorials(unittest.TestCase):
         self.shell = self.enterContext(
             subprocess.Popen(["bash"], stdin=subprocess.PIPE, stdout=self.output, stderr=self.output, cwd=directory,
                              env=PLAIN | {"PATH": path}, bufsize=0, start_new_session=True))
-        self.addCleanup(self.kill_shell)
+        self.addCleanup(self.kill_shell, self.shell)
 
-    def kill_shell(self):
+    def kill_shell(self, shell):
         with contextlib.suppress(ProcessLookupError):
-            os.killpg(self.shell.pid, signal.SIGKILL)
+            os.killpg(shell.pid, signal.SIGKILL)
 
     def run_step(self, commands, expected):
         start = len(background.read(self.output))

@@ -217,6 +217,7 @@ if(TARGET zkr)
     target_link_libraries(${program} PRIVATE zkrecipes)
   endforeach()
   add_python_test(service service_test.py $<TARGET_FILE:zkr> $<TARGET_FILE:service_program> $<TARGET_FILE:slow_primary>)
+  set_property(TEST cli.service APPEND PROPERTY ENVIRONMENT "ZKR_TEST_SANITIZE=${ZKRECIPES_SANITIZE}")
   if(TARGET example_coroutine_election)
     add_python_test(coroutine_election coroutine_election_test.py $<TARGET_FILE:zkr>
                     $<TARGET_FILE:example_coroutine_election>)

@@ -3,6 +3,7 @@
 
 SLOW_PRIMARY is the guide's primary, with slow_step.hpp in its step."""
 
+import os
 import subprocess
 import sys
 import unittest
@@ -11,6 +12,7 @@ from tool import signal, tool_test, wait_until
 
 PROGRAM = sys.argv.pop(1)
 PRIMARY = sys.argv.pop(1)
+needs_plain_signals = unittest.skipIf("thread" in os.environ.get("ZKR_TEST_SANITIZE", ""), "the thread sanitizer delays signal handlers")
 
 
 class services(tool_test):
@@ -33,13 +35,19 @@ class services(tool_test):
                 self.assertEqual((service.wait(), "io_error" in service.err()), (status, status == 1))
 
     def test_the_status_without_a_signal(self):
-        for what, status, message in (("succeeds", 0, "^$"), ("forks", 0, "^$"), ("cancelled", 1, "cancelled"),
+        for what, status, message in (("succeeds", 0, "^$"), ("cancelled", 1, "cancelled"),
                                       ("throws", 1, "^the disk is full\n$"), ("nests", 11, "another call is running")):
             with self.subTest(what):
                 service = self.start(PROGRAM, what)
                 self.assertEqual(service.wait(), status)
                 self.assertRegex(service.err(), message)
 
+    @needs_plain_signals
+    def test_a_signal_to_a_forked_child_ends_only_the_child(self):
+        service = self.start(PROGRAM, "forks")
+        self.assertEqual((service.wait(), service.err()), (0, ""))
+
+    @needs_plain_signals
     def test_a_later_signal_ends_a_service_that_hangs(self):
         service = self.with_input(PROGRAM, "hangs")
         wait_until(lambda: "ready" in service.out(), "the service")

@@ -3,7 +3,7 @@ target_compile_definitions(compatibility PRIVATE "ZKR_FILES=\"${CMAKE_CURRENT_SO
 
 if(TARGET zkr)
   math(EXPR timeout "180 * ${ZKRECIPES_TEST_TIME_FACTOR}")
-  foreach(name IN ITEMS tool recipe)
+  foreach(name IN ITEMS tool recipe lasting)
     zkr_add_unittest(compatibility.${name} ${name}_test.py $<TARGET_FILE:zkr>)
     set_tests_properties(compatibility.${name} PROPERTIES LABELS compatibility COST 10 TIMEOUT ${timeout} ENVIRONMENT
                                                           "PYTHONPATH=${PROJECT_SOURCE_DIR}/test/support")

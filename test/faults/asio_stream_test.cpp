@@ -132,16 +132,17 @@ TEST_F(asio_streams, a_state_that_loses_the_race_against_a_timer_is_returned_aga
 
 TEST_F(asio_streams, a_late_cancellation_neither_hides_a_later_state_nor_repeats_one_for_ever) {
   auto states = as.watch("/a");
+  asio::cancellation_signal cancel;
+  ASSERT_TRUE(states.next(asio::bind_cancellation_slot(cancel.slot(), use_future)).get());
+  cancel.emit(asio::cancellation_type::terminal);
   std::stop_source stop;
-  ASSERT_TRUE(states.next(use_future, {.stop = stop.get_token()}).get());
   stop.request_stop();
   EXPECT_EQ(states.next(use_future, {.stop = stop.get_token()}).get().error().code(), errc::cancelled);
-  stop = {};
-  ASSERT_TRUE(states.next(use_future, {.stop = stop.get_token()}).get());
+  ASSERT_TRUE(states.next(asio::bind_cancellation_slot(cancel.slot(), use_future), {.timeout = 10s}).get());
   ASSERT_TRUE(zk.create("/a", "1"));
   auto later = as.watch("/a");
   ASSERT_TRUE(later.next(use_future).get());
-  stop.request_stop();
+  cancel.emit(asio::cancellation_type::terminal);
   auto now = states.next(use_future).get();
   if (!now->node) now = states.next(use_future, {.timeout = 10s}).get();
   EXPECT_EQ(now.value().node->data, "1");

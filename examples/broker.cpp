@@ -43,7 +43,9 @@ int main(int argc, char** argv) {
       }
       return zkr::work_outcome::stopped;
     };
-    return group.run(work, {.stop = stop});
+    const auto end = group.run(work, {.stop = stop});
+    const auto last = registered.status();
+    return last.presence == zkr::presence::ended ? *last.problem : end;
   });
 }
 // end

@@ -104,7 +104,7 @@ class examples(tool_test):
                 wait_until(lambda: sign in second.out(), "the second broker")
                 first.send(signal.SIGCONT)
                 self.assertEqual(first.wait(), 1)
-                self.assertRegex(first.err(), "broker_registry .*node_exists")
+                self.assertRegex(first.err().splitlines()[-1], "/brokers/ids/1.*node_exists")
 
     def test_a_service_whose_container_was_killed_gets_its_role_back_when_it_restarts(self):
         for name, sign, *words in ("primary", "a: primary", "a"), ("broker", "partition 3", "1", "9092"):

@@ -83,8 +83,8 @@ TEST(followed_servers, are_those_that_the_ensemble_names) {
                              .start = start_mode::background,
                              .transport = client_transport::native})
                 .value();
-  ASSERT_TRUE(eventually([&] { return zk.session().generation >= 2 && zk.create("/x"); }));
-  EXPECT_TRUE(there.exists("/app/x"));
+  // If the session expires before the new list is stored, the second session also begins on the first server.
+  EXPECT_TRUE(eventually([&] { return zk.session().generation >= 2 && zk.create("/x") && there.exists("/app/x"); }));
 }
 
 TEST(followed_servers, do_not_keep_the_threads_of_a_destroyed_client) {

@@ -65,9 +65,12 @@ def load_tests(loader, *_):
     current = tempfile.TemporaryDirectory()
     unittest.addModuleCleanup(current.cleanup)
     lasting_record.main(TOOL, Path(current.name, "current"), *lasting_record.KINDS)
-    releases = [*sorted(Path(__file__).parent.glob("[0-9]*")), Path(current.name, "current")]
-    cases = [type(f"{release.name}.{kind.__name__}", (kind, unittest.TestCase), {"record": release / kind.__name__})
-             for release in releases for kind in (reservations, pauses) if (release / kind.__name__).is_dir()]
+    cases = []
+    for kind in reservations, pauses:
+        released = sorted(Path(__file__).parent.glob(f"[0-9]*/{kind.__name__}"))
+        assert released, f"no release has recorded its {kind.__name__}"
+        cases += [type(f"{record.parent.name}.{record.name}", (kind, unittest.TestCase), {"record": record})
+                  for record in (*released, Path(current.name, "current", kind.__name__))]
     return unittest.TestSuite(map(loader.loadTestsFromTestCase, cases))
 
 

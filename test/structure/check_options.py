@@ -2,7 +2,8 @@
 """Checks that the manual explains every option of the library, in the words of its header.
 
 Usage: check_options.py PROJECT_ROOT [--update]. Each struct NAME_options in a public header needs the block `<!-- options: NAME -->` on
-exactly one page in docs, and each of its members needs a comment. --update writes the tables into these blocks.
+exactly one page in docs, and each of its members needs a comment. The block `<!-- brief options: NAME -->` takes its place on a
+recipe's page, and shows only the first sentence of each comment. --update writes the tables into these blocks.
 Prints each problem, and exits with status 1 if there is one.
 """
 
@@ -15,7 +16,7 @@ from pathlib import Path
 
 from option_tables import options_table
 
-OPTIONS_BLOCK = re.compile(r"<!-- options: (\w+) -->\n.*?<!-- end -->", re.DOTALL)
+OPTIONS_BLOCK = re.compile(r"<!-- (?P<brief>brief )?options: (?P<name>\w+) -->\n.*?<!-- end -->", re.DOTALL)
 
 
 def headers_by_struct(root: Path) -> dict[str, Path]:
@@ -23,14 +24,17 @@ def headers_by_struct(root: Path) -> dict[str, Path]:
             for name in re.findall(r"^struct (\w+)_options \{", header.read_text("utf-8"), re.MULTILINE)}
 
 
-def current_block(root: Path, page: Path, name: str, header: Path) -> str:
+def current_block(root: Path, page: Path, name: str, header: Path, brief: bool) -> str:
     def link(path: str) -> str:
         title = (root / path).read_text("utf-8").partition("\n")[0].removeprefix("# ")
         return f"[{title}]({os.path.relpath(root / path, page.parent)})"
 
-    table = options_table(f"{name}_options", header.read_text("utf-8"), link)
-    return (f"<!-- options: {name} -->\n\n[`{name}_options`]({os.path.relpath(header, page.parent)}) has these members:\n\n"
-            f"{table}\n\n<!-- end -->")
+    table = options_table(f"{name}_options", header.read_text("utf-8"), link, brief)
+    reference = os.path.relpath(header, page.parent)
+    if brief:
+        return (f"<!-- brief options: {name} -->\n\nThe [API reference]({reference}) has the details, and the errors of each function.\n\n"
+                f"{table}\n\n<!-- end -->")
+    return f"<!-- options: {name} -->\n\n[`{name}_options`]({reference}) has these members:\n\n{table}\n\n<!-- end -->"
 
 
 def problems_of(root: Path, update: bool) -> Iterator[str]:
@@ -39,14 +43,15 @@ def problems_of(root: Path, update: bool) -> Iterator[str]:
     for page in sorted((root / "docs").rglob("*.md")):
         text = current = page.read_text("utf-8")
         for block in OPTIONS_BLOCK.finditer(text):
-            shown[block[1]] += 1
-            if block[1] not in headers:
-                yield f"{page.relative_to(root)}: no public header has the struct {block[1]}_options"
+            name = block["name"]
+            shown[name] += 1
+            if name not in headers:
+                yield f"{page.relative_to(root)}: no public header has the struct {name}_options"
                 continue
             try:
-                current = current.replace(block[0], current_block(root, page, block[1], headers[block[1]]))
+                current = current.replace(block[0], current_block(root, page, name, headers[name], bool(block["brief"])))
             except (ValueError, FileNotFoundError) as problem:
-                yield f"{headers[block[1]].relative_to(root)}: {problem}"
+                yield f"{headers[name].relative_to(root)}: {problem}"
         if current != text and update:
             page.write_text(current, "utf-8")
         elif current != text:

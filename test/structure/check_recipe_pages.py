@@ -1,11 +1,9 @@
 #!/usr/bin/env python3
-"""Checks that every recipe has a page in the manual, and that all of these pages have the same sections.
+"""Checks that every recipe has a page in the manual, which shows code before it lists options and guarantees.
 
 Usage: check_recipe_pages.py PROJECT_ROOT. Each directory recipes/NAME needs a page that docs/recipes/recipes.md links to. The page starts
-with the sections FIRST and ends with the sections LAST; other sections may come between them, and Limits may follow.
-Its example shows C++. Its section Options
-has the block `<!-- options: NAME -->`, which check_options.py fills. Its section Errors names each error that the recipe's header lists
-under `@par Errors`, except for the common errors of recipes.md.
+with its tasks, whose headings are free. The sections Options and Guarantees follow, and Limits comes last if there is one.
+The section Options has the block that check_options.py fills. The errors are in the header, so the page must link to it.
 Prints each problem, and exits with status 1 if there is one.
 """
 
@@ -16,11 +14,8 @@ from pathlib import Path
 
 from check_options import OPTIONS_BLOCK
 
-FIRST = ["When to use it", "Example"]
-LAST = ["Options", "Errors", "Guarantees", "Compatibility with other clients"]
 # Recipes that share a page. Every other recipe NAME is described in docs/recipes/NAME.md.
 SHARED_PAGES = {"node_cache": "caches", "tree_cache": "caches"}
-ERRORS_OF_FUNCTION = re.compile(r"/// @par Errors\n((?: */// (?!@).*\n)+)")
 
 
 def sections_of(page: str) -> dict[str, str]:
@@ -28,37 +23,29 @@ def sections_of(page: str) -> dict[str, str]:
     return dict(zip(parts[1::2], parts[2::2]))
 
 
-def quoted_names(text: str) -> set[str]:
-    return set(re.findall(r"`(\w+)`", text))
-
-
-def problems_of_page(page: str, recipe: str, header: str, uncommon_errors: set[str]) -> Iterator[str]:
+def problems_of_page(page: str, recipe: str, header: str) -> Iterator[str]:
     sections = sections_of(page)
     headings = list(sections)
-    if headings[-1:] == ["Limits"]:
-        headings.pop()
-    if headings[:len(FIRST)] != FIRST or headings[-len(LAST):] != LAST:
-        yield f"the sections must be {', '.join([*FIRST, '...', *LAST])}, but are {', '.join(headings) or 'missing'}"
+    if [one for one in headings if one in ("Options", "Guarantees")] != ["Options", "Guarantees"] or "Limits" in headings[:-1]:
+        yield f"the sections must be the tasks, Options, Guarantees and Limits, but are {', '.join(headings) or 'missing'}"
         return
     for heading, body in sections.items():
         if not body.strip():
             yield f"the section {heading} is empty"
-    if "```cpp" not in sections["Example"]:
-        yield "the section Example shows no C++"
-    if f"struct {recipe}_options " in header and recipe not in OPTIONS_BLOCK.findall(sections["Options"]):
-        yield f"the section Options needs the lines <!-- options: {recipe} --> and <!-- end -->; add them, and run check_options.py --update"
-    errors = quoted_names("".join(ERRORS_OF_FUNCTION.findall(header))) & uncommon_errors
-    for error in sorted(errors - quoted_names(sections["Errors"])):
-        yield f"the section Errors does not explain `{error}`, which {recipe}.hpp lists"
+    if "```cpp" not in page.partition("\n## Options\n")[0]:
+        yield "no section before Options shows C++"
+    if f"struct {recipe}_options " in header and recipe not in [block["name"] for block in OPTIONS_BLOCK.finditer(sections["Options"])]:
+        yield (f"the section Options needs the lines <!-- brief options: {recipe} --> and <!-- end -->; add them, and run "
+               "check_options.py --update")
+    if "Errors" not in sections and f"/{recipe}.hpp)" not in page:
+        yield f"the page must link to {recipe}.hpp, which lists the errors"
 
 
 def problems_of(root: Path) -> Iterator[str]:
     recipes = sorted(path.name for path in (root / "recipes").iterdir() if path.is_dir() and path.name != "common")
     index = (root / "docs/recipes/recipes.md").read_text("utf-8")
-    errors = set(re.findall(r"^  (\w+) = -?\d+,", (root / "include/zkrecipes/errc.hpp").read_text("utf-8"), re.MULTILINE))
-    uncommon_errors = errors - quoted_names(sections_of(index)["Common errors"])
-    if not recipes or not errors:
-        yield "found no recipes or no errors"
+    if not recipes:
+        yield "found no recipes"
     for recipe in recipes:
         page = root / "docs/recipes" / f"{SHARED_PAGES.get(recipe, recipe)}.md"
         if not page.exists():
@@ -67,7 +54,7 @@ def problems_of(root: Path) -> Iterator[str]:
         if f"]({page.name})" not in index:
             yield f"docs/recipes/recipes.md does not link to {page.name}"
         header = (root / f"include/zkrecipes/recipes/{recipe}.hpp").read_text("utf-8")
-        for problem in problems_of_page(page.read_text("utf-8"), recipe, header, uncommon_errors):
+        for problem in problems_of_page(page.read_text("utf-8"), recipe, header):
             yield f"docs/recipes/{page.name}: {problem}"
 
 

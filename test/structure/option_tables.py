@@ -46,8 +46,10 @@ def as_markdown(comment: str, constants: dict[str, str], link: Callable[[str], s
     return NOT_PROSE.sub(formatted, comment).replace("|", "\\|")
 
 
-def options_table(name: str, header: str, link: Callable[[str], str]) -> str:
+def options_table(name: str, header: str, link: Callable[[str], str], brief: bool = False) -> str:
     """Returns the table of the struct `name`. `link` turns the path of a page into a Markdown link.
+
+    A brief table has only the first sentence of each comment.
 
     Raises ValueError instead of leaving out a member that it cannot read, or that has no comment.
     """
@@ -69,5 +71,7 @@ def options_table(name: str, header: str, link: Callable[[str], str]) -> str:
         default = "required" if " is required." in comment else value_of(one)
         if EMPTY_ACL in comment:
             comment, default = comment.replace(EMPTY_ACL, ""), "`default_acl`"
+        if brief:
+            comment = re.split(r"(?<=\.) ", comment)[0]
         rows.append(f"| `{one['name']}` | {default} | {as_markdown(comment, constants, link)} |")
     return "\n".join(rows)

@@ -52,6 +52,11 @@ class option_tables_test(unittest.TestCase):
         self.assertEqual(rows_of("/// @var x\n  /// The member.\n\n  /// The type.\n  enum class part { a, b } x = part::a;"),
                          ["| `x` | `part::a` | The member. |"])
 
+    def test_a_brief_table_has_first_sentences_and_all_defaults(self):
+        header = header_of("/// At most 1.5 s, see a.b. It is required.\n  duration x = {};")
+        self.assertEqual(options_table("lock_options", header, str, brief=True).splitlines()[2:],
+                         ["| `x` | required | At most 1.5 s, see a.b. |"])
+
     def test_an_unreadable_member_is_an_error(self):
         self.assertRaisesRegex(ValueError, "cannot read", rows_of, "int x[5];")
 

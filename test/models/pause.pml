@@ -1,29 +1,44 @@
-/* Pauses and handoffs of a leader election (recipes/leader_election/PROTOCOL.md). The model checks three properties:
+/* Overtaking, pauses and handoffs of a leader election (recipes/leader_election/PROTOCOL.md). The model checks these properties:
  *
+ * - Terms do not overlap, their tokens rise, and only a candidate that has a znode begins one.
  * - After `pause` has returned, only the paused ID begins a term, until somebody decides to end the pause.
  * - After the leader has accepted a handoff, the next term is the successor's, unless the successor leaves or a pause begins.
- * - When nothing more happens, a candidate leads and no request is left.
+ * - Candidates do not overtake each other for ever. When nothing more happens, a candidate leads and no request is left.
  *
- * There are N candidates (2 or 3) with different IDs and no priorities. Together, they leave and rejoin LEAVES times, and lose their
- * connection DROPS times. A process may stall between any two steps. With OLD, the last candidate has no key, like one of release 0.7.0:
- * it waits for a flag that it lists, but does not watch for one, and never steps aside. An operator calls `pause` or `resume` CALLS times,
- * and LOSSES of these calls leave a late copy. An expiry is the same write as `resume`, so the model trusts no clock. With HANDOFF, another
- * client requests one handoff.
+ * There are N candidates (2 or 3) with different IDs. Together, they leave and rejoin LEAVES times, and lose their connection DROPS times.
+ * A process may stall between any two steps. An operator calls `pause` or `resume` CALLS times, and LOSSES of these calls leave a late copy.
+ * COPIES of the transactions that overtake may be applied at any later time. An expiry is the same write as the end after `resume`, so the
+ * model trusts no clock. These options add to that:
+ *
+ * - HANDOFF: another client requests one handoff.
+ * - BEST=n: the candidate n - 1 has a higher priority than the others.
+ * - OLD: the last candidate has no key, like one of release 0.7.0. It waits for a flag that it lists, but watches neither the flag nor its
+ *   own znode, and never overtakes.
+ * - STRAY: the first znode of candidate 0 follows a stray with the same UUID, which that candidate ignores and deletes.
+ * - BLIND: candidate 1 may not read its own znode, so it cannot watch it, and the server rejects its attempts to overtake.
+ * - DEAD: candidate 1 may die while it waits behind the first znode. Its znode then stays for ever.
  *
  * A reply follows all earlier events, so a candidate reads only while its channel is empty. A znode is represented by its sequence number,
- * which also serves as its fencing token. lease.pml shows that a term ends before its znode is deleted. */
+ * which also serves as its fencing token. lease.pml shows that a term ends before its owner or the server deletes its znode. */
 
 #define IS_OLD(c) (OLD && (c) == N - 1)
+#define IS_BLIND(c) (BLIND && (c) == 1)
 #define IS_AHEAD(a, b) (znode[a] != 0 && znode[a] < znode[b])
-#define AHEAD_OF(c) (IS_AHEAD(0, c) + IS_AHEAD(1, c) + IS_AHEAD(2, c))
+#define AHEAD_OF(c) (IS_AHEAD(0, c) + IS_AHEAD(1, c) + IS_AHEAD(2, c) + (stray && (c) != 0))
 #define IS_FIRST(c) (znode[c] != 0 && AHEAD_OF(c) == 0)
-#define EXISTS(z) (znode[0] == (z) || znode[1] == (z) || znode[2] == (z))
+#define FIRST (stray -> stray : znode[IS_FIRST(1) + 2 * IS_FIRST(2)])
+#define EXISTS(z) (znode[0] == (z) || znode[1] == (z) || znode[2] == (z) || stray == (z))
+#define MAY_SKIP_LISTING (is_next && (IS_OLD(me) || (is_clear && (follows_own || NO_WAITING_FOR_OWN_WATCH))))
 #define EMPTY (znode[0] + znode[1] + znode[2] == 0)
 #define HAS_OLD (OLD && znode[N - 1] != 0)
 
-mtype = { gone, flag, children, listing, arming, waiting, granting, leading, asked, ready, accepted };
+mtype = { gone, own_gone, flag, children, listing, overtaking, arming, waiting, granting, leading, asked, ready, accepted };
 
-byte znode[3], counter, last_token, leaders, leaves, drops;
+/* The transaction that overtakes: it checks `own`, and either `first` or the pause `name`, and deletes up to two znodes. */
+typedef deletion { byte own, first, name, passed[2] };
+deletion planned[N + 1]; /* The last one is a late copy. */
+
+byte znode[3], stray, counter, last_token, leaders, leaves, drops, copies, dead;
 byte record, records, paused_for; /* The pause exists while `record`, its unique name, is not 0. */
 bool promised;                    /* `pause` has returned, and nobody has decided to end that pause. */
 bool resumed;                     /* `resume` has returned, and `pause` has not been called since. */
@@ -31,12 +46,13 @@ mtype stage;                      /* The stage of the handoff request, or 0 if t
 byte asked_leader, successor;     /* The znodes that the request names. */
 bool asked_in_pause;              /* The request was created during the present pause. */
 byte heir;                        /* The znode that must get the next term. */
+bool heir_is_known;               /* The best candidate has seen that handoff accepted, and had no deletion in flight. */
 byte late_pause, late_pause_for, late_deletion;
 
-chan events[N] = [3] of { mtype };
+chan events[N] = [4] of { mtype };
 byte watched[N];
-bool watches_flag[N], watches_children[N];
-byte i = N;
+bool watches_own[N], watches_flag[N], watches_children[N];
+byte i = N, j = N;
 
 inline children_changed() {
   for (i : 0 .. N - 1) { if :: watches_children[i] -> watches_children[i] = false; events[i]!children :: else fi }
@@ -51,14 +67,53 @@ inline flag_changed() {
   children_changed()
 }
 
-inline delete_znode() {
-  for (i : 0 .. N - 1) { if :: watched[i] == znode[me] -> watched[i] = 0; events[i]!gone :: else fi }
-  znode[me] = 0; children_changed()
+inline delete_znode(z) {
+  for (i : 0 .. N - 1) { if :: watches_own[i] && znode[i] == z -> watches_own[i] = false; events[i]!own_gone :: else fi }
+  for (i : 0 .. N - 1) { if :: watched[i] == z -> watched[i] = 0; events[i]!gone :: else fi }
+  z = 0; children_changed()
+}
+
+inline clear(t) { planned[t].own = 0; planned[t].first = 0; planned[t].name = 0; planned[t].passed[0] = 0; planned[t].passed[1] = 0 }
+
+inline apply(t) {
+  if
+  :: EXISTS(planned[t].own) && EXISTS(planned[t].passed[0]) && (!planned[t].passed[1] || EXISTS(planned[t].passed[1])) &&
+     (planned[t].name -> planned[t].name == record || NO_CHECK_OF_PAUSE : EXISTS(planned[t].first) || NO_CHECK_OF_FIRST) ->
+     for (j : 0 .. N - 1) {
+       if
+       :: znode[j] && (znode[j] == planned[t].passed[0] || znode[j] == planned[t].passed[1]) ->
+          assert(znode[j] != heir || !heir_is_known); delete_znode(znode[j])
+       :: else
+       fi
+     }
+  :: else
+  fi;
+  clear(t)
+}
+
+inline choose_overtaken() {
+  is_kept_back = false;
+  for (j : 0 .. N - 1) {
+    if
+    :: !IS_OLD(me) && !IS_BLIND(me) && !NO_OVERTAKING && IS_AHEAD(j, me) && (!IS_OLD(j) || NO_SPARED_OLD) &&
+       (record -> j != paused_for || NO_SPARED_KEY :
+                  znode[j] != FIRST && (znode[j] != chosen || NO_SPARED_SUCCESSOR) && (!stray || j != 0 || NO_SPARED_STRAY)) ->
+       if
+       :: (record -> paused_for == me : stage == asked && znode[me] == successor && FIRST == asked_leader) ||
+          (BEST == me + 1 && !stage) ->
+          planned[me].own = znode[me]; planned[me].name = record; planned[me].first = (record -> 0 : FIRST);
+          planned[me].passed[planned[me].passed[0] != 0] = znode[j]
+       :: else -> is_kept_back = BEST == me + 1
+       fi
+    :: else
+    fi
+  }
+  skip
 }
 
 inline create_pause(leader, id) {
   if
-  :: !record && (znode[id] == leader || NO_CHECK_OF_LEADER) -> records++; record = records; paused_for = id; heir = 0; flag_changed()
+  :: !record && (EXISTS(leader) || NO_CHECK_OF_LEADER) -> records++; record = records; paused_for = id; heir = 0; heir_is_known = false; flag_changed()
   :: else
   fi
 }
@@ -67,10 +122,13 @@ inline delete_pause(name) {
   if :: record && (record == name || NO_UNIQUE_NAME) -> record = 0; paused_for = 0; asked_in_pause = false; flag_changed() :: else fi
 }
 
-inline forget() {
+inline withdraw() {
   do :: events[me]?_ :: empty(events[me]) -> break od;
   state = 0; predecessor = 0; is_next = false; is_clear = false; follows_flag = false; accepts = false; yields = false;
-  watched[me] = 0; watches_flag[me] = false; watches_children[me] = false
+  follows_own = false; is_kept_back = false; has_seen_request = false;
+  watched[me] = 0; watches_own[me] = false; watches_flag[me] = false; watches_children[me] = false; clear(me);
+  if :: me == 0 && stray -> delete_znode(stray) :: else fi;
+  if :: znode[me] -> delete_znode(znode[me]) :: else fi
 }
 
 inline follow_flag() {
@@ -83,41 +141,52 @@ proctype candidate(byte me) {
   bool is_next;      /* The predecessor was first in the last listing. */
   bool is_clear;     /* A reply has shown that there is no flag, and its watch has not fired since. */
   bool follows_flag; /* The candidate believes that it watches the flag. */
+  bool follows_own;  /* A reply has set the watch on its own znode. */
+  bool is_kept_back; /* Its priority waits for the end of a handoff. */
+  bool has_seen_request;
+  byte chosen;       /* The successor of an accepted handoff. */
   bool accepts;      /* The leader has read the request, and its answer is in flight. */
   bool yields;
-  bool was_gone, was_flagged;
+  bool was_gone, was_own_gone, was_flagged;
 end:
   do
-  :: d_step { state == 0 && counter >= me -> counter++; znode[me] = counter; children_changed(); state = listing }
-  :: d_step { state == listing && empty(events[me]) ->
+  :: d_step { state == 0 && counter >= me ->
+       if :: STRAY && counter == 0 -> counter++; stray = counter :: else fi;
+       counter++; assert(counter < 16); znode[me] = counter; children_changed(); state = listing }
+  :: d_step { state == listing && empty(events[me]) && !znode[me] -> withdraw() }
+  :: d_step { state == listing && empty(events[me]) && znode[me] ->
        follow_flag();
-       watched[me] = 0; predecessor = 0; is_next = AHEAD_OF(me) == 1 && !(IS_OLD(me) && record);
+       watched[me] = 0; is_next = AHEAD_OF(me) == 1 && !(IS_OLD(me) && record); predecessor = (me == 0 -> 0 : stray);
        for (i : 0 .. N - 1) { if :: IS_AHEAD(i, me) && znode[i] > predecessor -> predecessor = znode[i] :: else fi }
-       watches_children[me] = record && (IS_OLD(me) || (predecessor == 0 && !NO_WATCH_OF_CHILDREN));
+       watches_children[me] = record && (IS_OLD(me) || predecessor == 0);
+       if :: BEST == me + 1 && stage == accepted -> chosen = successor :: else fi;
+       choose_overtaken();
        if
-       :: NO_REJOINING && record && paused_for == me && !leaders -> state = granting
-       :: else ->
-          if
-          :: predecessor != 0 -> state = arming
-          :: predecessor == 0 && (!record || paused_for == me || (IS_OLD(me) && NO_NUMBER_IN_FLAG)) -> state = granting
-          :: else ->
-             if
-             :: !IS_OLD(me) && znode[paused_for] != 0 && !NO_STEPPING_ASIDE && !(NO_PAUSE_OVER_HANDOFF && znode[me] == successor) ->
-                forget(); delete_znode()
-             :: else -> state = waiting
-             fi
-          fi
+       :: planned[me].own -> state = overtaking; predecessor = 0; is_next = false
+       :: !planned[me].own && predecessor != 0 -> state = arming
+       :: else -> state = (!record || paused_for == me || (IS_OLD(me) && NO_NUMBER_IN_FLAG) -> granting : waiting)
        fi }
+  :: d_step { state == overtaking -> apply(me); state = listing }
+  :: d_step { state == overtaking && copies < COPIES -> copies++;
+       planned[N].own = planned[me].own; planned[N].first = planned[me].first; planned[N].name = planned[me].name;
+       planned[N].passed[0] = planned[me].passed[0]; planned[N].passed[1] = planned[me].passed[1]; clear(me); state = listing }
   :: d_step { state == arming && empty(events[me]) ->
        if
        :: EXISTS(predecessor) -> watched[me] = predecessor; state = waiting
-       :: else -> state = (is_next && (is_clear || IS_OLD(me)) -> granting : listing)
+       :: else -> state = (MAY_SKIP_LISTING -> granting : listing)
        fi }
+     /* The real read precedes the one above. Here it may come later, which covers a read that is lost and sent again. */
+  :: d_step { state == waiting && predecessor && !follows_own && !IS_OLD(me) && !IS_BLIND(me) && empty(events[me]) ->
+       if :: znode[me] -> follows_own = true; watches_own[me] = !NO_OWN_WATCH :: else -> state = listing fi }
+  :: d_step { events[me]?[own_gone] -> events[me]?_; follows_own = false; state = (state == waiting || state == arming -> listing : state) }
   :: d_step { events[me]?[gone] -> events[me]?_;
        if
-       :: state == waiting && is_next && (is_clear || IS_OLD(me)) -> assert(!EXPECT_LISTING); state = granting
+       :: state == waiting && MAY_SKIP_LISTING -> assert(!EXPECT_LISTING); state = granting
        :: else -> state = (state == waiting -> listing : state)
        fi }
+  :: d_step { me == 0 && stray && state != listing -> delete_znode(stray) }
+  :: atomic { DEAD && me == 1 && state == waiting && predecessor && !IS_FIRST(me) && znode[me] ->
+       dead = znode[me]; watched[me] = 0; watches_own[me] = false; watches_flag[me] = false; break }
   :: d_step { events[me]?[flag] -> events[me]?_;
        follows_flag = false; is_clear = is_clear && NO_DOUBT_AFTER_EVENT; state = (state == waiting -> listing : state) }
   :: d_step { events[me]?[children] -> events[me]?_; state = (state == waiting -> listing : state) }
@@ -125,11 +194,12 @@ end:
        assert(leaders == 0 && znode[me] > last_token);
        assert(!promised || paused_for == me);
        assert(!heir || heir == znode[me] || !EXISTS(heir));
-       heir = 0; leaders++; last_token = znode[me]; state = leading; predecessor = 0; is_next = false }
+       heir = 0; heir_is_known = false; leaders++; last_token = znode[me]; state = leading; predecessor = 0; is_next = false }
      /* Candidates watch the request, so each of the next steps becomes possible when the request changes. */
-  :: d_step { state == waiting && stage == asked && !IS_OLD(me) && !record && empty(events[me]) && !NO_MAKING_WAY &&
-              EXISTS(asked_leader) && EXISTS(successor) && asked_leader < znode[me] && znode[me] < successor ->
-       forget(); delete_znode() }
+  :: d_step { state == waiting && stage == asked && znode[me] == successor && !has_seen_request -> has_seen_request = true; state = listing }
+  :: d_step { state == waiting && is_kept_back && !stage -> is_kept_back = false; state = listing }
+  :: d_step { BEST == me + 1 && stage == accepted && heir && !heir_is_known && state != overtaking && !planned[N].own ->
+       chosen = successor; heir_is_known = true }
   :: d_step { state == waiting && stage == asked && znode[me] == successor && empty(events[me]) && EXISTS(asked_leader) &&
               (AHEAD_OF(me) == 1 || NO_WAITING_TO_BE_NEXT) -> stage = ready }
   :: d_step { state == leading && HANDOFF && !IS_OLD(me) && !follows_flag && empty(events[me]) -> follow_flag() }
@@ -137,22 +207,25 @@ end:
               (is_clear || NO_REFUSAL_IN_PAUSE) -> assert(!asked_in_pause); accepts = true }
   :: d_step { accepts -> accepts = false;
        if :: stage == ready && EXISTS(successor) -> stage = accepted; yields = true; heir = (record -> 0 : successor) :: else fi }
-  :: d_step { yields -> leaders--; forget(); delete_znode() }
-  :: d_step { state != 0 && leaves < LEAVES -> leaves++; leaders = leaders - (state == leading); forget(); delete_znode() }
-     /* A reconnect loses the events on their way. The server then reports deletions before creations, whatever their order was. */
+  :: d_step { yields -> leaders--; withdraw() }
+  :: d_step { state != 0 && leaves < LEAVES -> leaves++; leaders = leaders - (state == leading); withdraw() }
+     /* A reconnect loses the events on their way. The server then reports deletions before creations, whatever their order was.
+      * The deletion of the predecessor may come before that of the candidate's own znode. */
   :: d_step { state == waiting && drops < DROPS -> drops++;
        if :: events[me]??[gone] -> was_gone = true :: else fi;
+       if :: events[me]??[own_gone] -> was_own_gone = true :: else fi;
        if :: events[me]??[flag] -> was_flagged = true :: else fi;
        if :: events[me]??[children] -> state = listing :: else fi;
        do :: events[me]?_ :: empty(events[me]) -> break od;
        if :: was_gone -> events[me]!gone :: else fi;
+       if :: was_own_gone -> events[me]!own_gone :: else fi;
        if
        :: was_flagged && is_clear && !record -> watches_flag[me] = true /* A flag that came and went is never reported. */
        :: was_flagged && !(is_clear && !record) -> events[me]!flag
        :: else
        fi;
        if :: !NO_DOUBT_AT_RECONNECT -> is_clear = false; follows_flag = false; state = listing :: else fi;
-       was_gone = false; was_flagged = false }
+       was_gone = false; was_own_gone = false; was_flagged = false }
   od
 }
 
@@ -163,7 +236,7 @@ next:
   atomic {
     leader = 0; id = 0; seen = record; /* The listing may be stale when it is used. */
     if
-    :: calls < CALLS && !record && !stage && !HAS_OLD && !EMPTY ->
+    :: calls < CALLS && !record && !stage && !HAS_OLD && !EMPTY && !stray ->
        id = IS_FIRST(1) + 2 * IS_FIRST(2);
        calls++; resumed = false; leader = znode[id]; goto pause
     :: calls < CALLS && record && !HAS_OLD -> calls++; id = paused_for; goto repeat
@@ -215,7 +288,7 @@ end:
     !record && counter >= N && znode[0] && znode[1] && znode[N - 1];
     if :: wanted = 0 :: wanted = 1 :: N == 3 && !OLD -> wanted = 2 fi;
     leader = IS_FIRST(1) + 2 * IS_FIRST(2);
-    if :: leader == wanted || IS_OLD(leader) || IS_OLD(wanted) || (HAS_OLD && IS_AHEAD(N - 1, wanted)) -> leader = 0; wanted = 0; goto done :: else fi;
+    if :: leader == wanted || (DEAD && (leader == 1 || wanted == 1)) || IS_OLD(leader) || IS_OLD(wanted) || (HAS_OLD && IS_AHEAD(N - 1, wanted)) -> leader = 0; wanted = 0; goto done :: else fi;
     leader = znode[leader]; wanted = znode[wanted]
   }
   atomic {
@@ -234,13 +307,16 @@ active proctype servers() {
 end:
   do
   :: d_step { late_pause -> create_pause(late_pause, late_pause_for); late_pause = 0; late_pause_for = 0; assert(!resumed || !record) }
+  :: d_step { planned[N].own -> apply(N) }
   :: d_step { late_deletion -> delete_pause(late_deletion); late_deletion = 0; assert(!promised || record) }
   od
 }
 
-/* A candidate without a key that joins during a pause keeps the paused ID out. A pause that overtakes an accepted handoff delays it. */
+/* A candidate without a key that joins during a pause keeps the paused ID out, and a blind paused ID cannot return. A dead candidate
+ * blocks the others only if it is first outside a pause, or is the paused ID. A pause that comes after an accepted handoff delays it. */
 active proctype at_rest() {
   timeout;
-  assert(leaders == 1 || (OLD && record && IS_AHEAD(N - 1, paused_for)));
+  assert(leaders == 1 || (record -> (OLD && IS_AHEAD(N - 1, paused_for)) || IS_BLIND(paused_for) || (dead && paused_for == 1) :
+                                    dead && FIRST == dead));
   assert(stage == 0 || (stage == accepted && record))
 }

@@ -3,10 +3,11 @@
 
 Restarts the primary of an election on three Apache servers, each time between `zkr pause` and `zkr resume`. No standby may get a term.
 In turn, the standbys are connected, cut off or stopped while the pause is set and the primary leaves, or the ZooKeeper leader is killed
-during the pause. At the end, a standby must take over from a primary that leaves without a pause.
+during the pause. A third of the restarts kill the primary and its companion, so that its znode stays while `zkr resume` waits. In another
+third, one more standby is dead while its znode remains. At the end, a standby must take over from a primary that leaves without a pause.
 One standby is a program with default options, which takes its turn without a listing if it knows of no pause.
 
-ZKR_TEST_PAUSE_RESTARTS: how many restarts (default: 5). It runs only with ZKR_TEST_APACHE=1.
+ZKR_TEST_PAUSE_RESTARTS: how many restarts (default: 7). It runs only with ZKR_TEST_APACHE=1.
 """
 
 import collections
@@ -23,11 +24,13 @@ from held_leaderships import PATIENCE_S, ZKR, ensemble, run
 from polling import wait_until
 from tcp_proxy import proxy
 
-RESTARTS = int(os.environ.get("ZKR_TEST_PAUSE_RESTARTS", "5"))
+RESTARTS = int(os.environ.get("ZKR_TEST_PAUSE_RESTARTS", "7"))
 PATH = "/db/primary"
 LOCK_HOLDER = sys.argv[2]
 PROGRAM = "program"
 STANDBYS = (PROGRAM, "tool")
+DEAD = "dead"
+DEATHS = ("none", "primary", "standby")
 FAULTS = ("none", "cut", "stop", "cut and stop")
 RESTARTS_PER_LEADER_KILL = 20
 
@@ -42,12 +45,15 @@ class chaos:
     def zkr(self, *words):
         return run("--servers", self.hosts, "--timeout", f"{PATIENCE_S - 10}s", *words)
 
-    def start(self, name):
+    def start(self, name, *options, env=None):
         hosts = self.network.address if name in STANDBYS else self.hosts
         command = [LOCK_HOLDER, hosts, "leader_election", PATH, "40000"] if name == PROGRAM else \
-            [ZKR, "--servers", hosts, "elect", PATH, "--id", name, "--events"]
+            [ZKR, "--servers", hosts, *options, "elect", PATH, "--id", name, "--events"]
         with (self.folder / name).open("ab") as log:
-            self.running[name] = subprocess.Popen(command, stdout=log, stderr=subprocess.DEVNULL)
+            self.running[name] = subprocess.Popen(command, stdout=log, stderr=subprocess.DEVNULL, env=env)
+
+    def start_without_companion(self, name, session_timeout):
+        self.start(name, "--session-timeout", session_timeout, env=os.environ | {"ZKR_CLOSE_ON_CRASH": "false"})
 
     def stop_primary(self, number):
         self.running["alpha"].send_signal(number)
@@ -71,7 +77,12 @@ class chaos:
         for name in STANDBYS:
             self.running[name].send_signal(number)
 
-    def restart_primary(self, fault, number):
+    def restart_primary(self, fault, death, next_death):
+        if death == "standby":
+            self.start_without_companion(DEAD, "40s")
+            self.await_queue("alpha", DEAD, *STANDBYS)
+            self.running[DEAD].kill()
+            self.running[DEAD].wait()
         terms = len(self.tokens("alpha"))
         if "cut" in fault:
             self.network.drops = "everything"
@@ -79,17 +90,23 @@ class chaos:
             self.signal_standbys(signal.SIGSTOP)
         self.zkr("pause", PATH, "--for", "1h")
         member = wait_until(self.servers.leader, "a ZooKeeper leader") if "leader" in fault else None
-        self.stop_primary(number)
+        self.stop_primary(signal.SIGTERM if death == "none" else signal.SIGKILL)
+        resume = subprocess.Popen([ZKR, "--servers", self.hosts, "resume", PATH], stdout=subprocess.DEVNULL)
+        self.running["resume"] = resume
         if member:
             self.servers.signal(member, signal.SIGKILL)
             self.servers.stop("--member", member)
             self.servers.start("--member", member)
-        self.await_queue(*STANDBYS)
+        self.await_queue(*STANDBYS, *[DEAD] * (death == "standby"))
         if "cut" in fault:
             self.network.heal()  # The standbys have missed both events, and the servers now report the deletion first.
         self.signal_standbys(signal.SIGCONT)
-        self.start("alpha")
-        self.zkr("resume", PATH)
+        assert resume.poll() is None, "zkr resume has ended before the primary was back"
+        if next_death == "primary":
+            self.start_without_companion("alpha", "8s")
+        else:
+            self.start("alpha")
+        assert resume.wait(PATIENCE_S) == 0, "zkr resume has failed"
         wait_until(lambda: len(self.tokens("alpha")) > terms or self.standby_has_led(), "the next term", interval_s=0.01)
         self.await_queue("alpha", *STANDBYS)
 
@@ -100,10 +117,10 @@ class chaos:
             self.start(name)
         self.await_queue("alpha", *STANDBYS)
         counts = collections.Counter()
-        for restart, number in zip(range(RESTARTS), itertools.cycle((signal.SIGTERM, signal.SIGKILL, signal.SIGTERM))):
-            fault = "kill of the leader" if restart % RESTARTS_PER_LEADER_KILL == len(FAULTS) else FAULTS[restart % len(FAULTS)]
-            self.restart_primary(fault, number)
-            counts[fault] += 1
+        for restart, (death, next_death) in zip(range(RESTARTS), itertools.pairwise(itertools.cycle(DEATHS))):
+            fault = "kill of the leader" if restart % RESTARTS_PER_LEADER_KILL == len(FAULTS) + 2 else FAULTS[restart % len(FAULTS)]
+            self.restart_primary(fault, death, next_death)
+            counts.update([fault, f"dead: {death}"])
         tokens = self.tokens("alpha")
         assert tokens == sorted(set(tokens)), f"the tokens do not rise: {tokens}"
         self.stop_primary(signal.SIGTERM)

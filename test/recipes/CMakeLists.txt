@@ -166,6 +166,7 @@ zkr_add_test(
   ONE_THREAD
   common/contender_data_sim_test.cpp
   leader_election/failover_sim_test.cpp
+  leader_election/overtaking_sim_test.cpp
   leader_election/pause_sim_test.cpp
   mutex/long_queue_sim_test.cpp
   partition_group/partition_sim_test.cpp

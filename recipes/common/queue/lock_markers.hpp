@@ -26,8 +26,8 @@ inline constexpr std::string_view lease_directory = "leases";
 /// The parent's data after a release in a long queue, followed by the name of the released znode.
 inline constexpr std::string_view release_mark = "zkrecipes-released ";
 
-/// The fourth group of the UUID of a writer that writes to its znode before it downgrades, and of a ranked candidate that
-/// writes to its znode when it leads. In a random UUID, that group starts with 8, 9, a or b.
+/// The fourth group of the UUID of a writer that writes to its znode before it downgrades. In a random UUID, that
+/// group starts with 8, 9, a or b.
 inline constexpr std::string_view announcing_group = "-e0d6-";
 inline constexpr std::size_t announcing_group_at = zkr::detail::uuid_layout::flags.at - 1;  // at the hyphen
 

@@ -28,7 +28,8 @@ struct handoff_arguments {
 constexpr const char* handoff_footer =
     R"(zkr first waits until the successor confirms that it is ready. If it does not within 5 s, the
 leader stays. Otherwise the leader finishes its work and resigns, and zkr waits until the
-successor leads. --timeout limits that wait (default: no limit).
+successor leads. --timeout limits that wait (default: no limit). If the leader's COMMAND does not
+exit, `zkr break PATH` kills it.
 
 The leader, the successor and the candidates between them must be `zkr elect` processes without
 --claim, or programs that use zkr::leader_election. `zkr who PATH` lists their IDs.
@@ -55,7 +56,7 @@ result<participant> await_handoff(leader_election& election, const handoff_argum
   }
 }
 
-/// The library deletes the request in the background, and closing a client does not wait for a reconnect.
+/// After a timeout or a signal, the library deletes the request in the background, and closing a client does not wait for a reconnect.
 void await_request_removal(client& with, std::int64_t session, const std::string& election) {
   const auto request = recipes::handoff_path(election);
   const auto deadline = boot_clock::now() + std::chrono::seconds(5);
@@ -92,8 +93,8 @@ int hand_off(const connection_settings& with, const handoff_arguments& given) {
                            {.path = given.path, .acl = std::move(acl), .extra_lock_patterns = std::move(patterns)});
   const auto session = client->session().id;
   const auto leader = await_handoff(election, given, with.timeout, signals);
-  await_request_removal(*client, session, given.path);
   if (!leader) {
+    await_request_removal(*client, session, given.path);
     const bool may_go_on = leader.error().outcome() == zkr::outcome::unknown;
     return complain(leader.error(),
                     may_go_on ? "the leader may already be resigning; `zkr elect --observe` shows when it has" : "");

@@ -65,6 +65,11 @@ void supervised_command::terminate(time_limit grace) {
   if (!was_warned) supervisor_.terminate();
 }
 
+void supervised_command::kill() {
+  terms_.kill_at = boot_clock::now();
+  follow_lease();
+}
+
 void supervised_command::forward(int signal, bool typed) {
   if (running_) supervisor_.forward(signal, typed);
 }

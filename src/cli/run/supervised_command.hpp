@@ -75,6 +75,8 @@ class supervised_command {
   void follow_lease();
   /// Sends SIGTERM, and has SIGKILL follow after `grace` or before the lease ends. Further calls have no effect.
   void terminate(time_limit grace);
+  /// Sends SIGKILL.
+  void kill();
   /// Sends a signal to a running command. `typed` is true if the terminal has sent it to the tool's process group.
   void forward(int signal, bool typed = false);
   /// Reads the supervisor's reports. If the result is `ended`, `end` describes the run.

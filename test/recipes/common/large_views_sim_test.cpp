@@ -168,15 +168,6 @@ TEST(long_elections, are_listed_again_if_a_recreated_directory_has_the_same_name
   EXPECT_EQ(at.story, "(0)(1)(20)");
 }
 
-TEST(long_elections, do_not_name_a_ranked_successor_that_has_a_better_one_behind_it) {
-  election_scene at(1);
-  const std::string announcing = "/e/_c_00000000-0000-4000-e0d6-000000000000-";
-  at.commit(at.join({}, 20, announcing + "p1-latch-"));
-  at.commit(at.join({}, 1, announcing + "p9-latch-"));
-  at.commit(at.leave(1));
-  EXPECT_EQ(at.story, "(0)()");
-}
-
 TEST(long_elections, have_observers_that_end_up_with_the_first_candidate_after_any_changes_and_faults) {
   for (std::uint64_t seed = 0; seed < 5 * load_seeds(); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));

@@ -1,7 +1,6 @@
 #include <gtest/gtest.h>
 
 #include <iostream>
-#include <sstream>
 
 #include "zkrecipes/recipes/claim_election.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
@@ -19,97 +18,66 @@ struct ElectionSamples : ::testing::Test {
   std::stop_source shutting_down;
 };
 
-TEST_F(ElectionSamples, leader_election) {
-  int batches = 0;
-  const auto work_on_next_batch = [&](zkr::duration) { return ++batches < 3; };
-
-  // sample lead
-  zkr::leader_election election(client, {.path = "/app/primary", .id = "host-1:8080"});
-
-  auto won = election.campaign({.timeout = 1min, .stop = shutting_down.get_token()});
-  if (!won) {
-    std::cerr << "not elected: " << won.error().message() << '\n';
-  } else {
-    while (won->go_on() && work_on_next_batch(won->remaining())) {
-    }
-    if (auto verdict = won->resign(); !verdict) std::cerr << "led no longer: " << verdict.error().message() << '\n';
-  }
-  // end
-  EXPECT_EQ(batches, 3);
-}
-
-TEST_F(ElectionSamples, run) {
-  int reigns = 0;
-  const auto serve_until = [&](const std::stop_token&) {
-    if (++reigns == 2) shutting_down.request_stop();
+TEST_F(ElectionSamples, lead) {
+  int mails = 0;
+  const auto send_next_mail = [&](std::int64_t) {
+    if (++mails == 3) shutting_down.request_stop();
   };
-  zkr::leader_election election(client, {.path = "/app/primary", .id = "host-1:8080"});
+  const auto end = [&, stop = shutting_down.get_token()] {
+    // sample lead
+    zkr::leader_election election(client, {.path = "/mailer/election", .id = "host-1:8080"});
 
-  // sample run
-  auto end = election.run(
-      [&](zkr::leadership& lead) {
-        serve_until(lead.lost());  // returns when lost() fires, or when it is done
-      },
-      {.stop = shutting_down.get_token()});
-  // end
+    const auto term = [&](zkr::leadership& lead) {
+      while (lead.go_on()) send_next_mail(lead.fencing_token());
+    };
+    return election.run(term, {.stop = stop});  // returns when `stop` fires, or after an error
+    // end
+  }();
   EXPECT_EQ(end.error().code(), zkr::errc::cancelled);
+  EXPECT_GE(mails, 3);
 }
 
 TEST_F(ElectionSamples, priority) {
-  bool flushed = false;
-  const auto serve_until = [&](const std::stop_token&) { shutting_down.request_stop(); };
-  const auto flush = [&] { flushed = true; };
-
   // sample priority
-  zkr::leader_election election(client,
-                                {.path = "/app/primary", .id = "host-1", .priority = 10, .failback_after = 1min});
-  auto end = election.run(
-      [&](zkr::leadership& lead) {
-        serve_until(lead.at_risk());  // also fires when the leadership is being handed off
-        if (lead.held()) flush();
-      },
-      {.stop = shutting_down.get_token()});
+  zkr::leader_election election(
+      client, {.path = "/mailer/election", .id = "host-1:8080", .priority = 10, .failback_after = 1min});
   // end
-  EXPECT_EQ(end.error().code(), zkr::errc::cancelled);
-  EXPECT_TRUE(flushed);
+  EXPECT_TRUE(election.campaign({.timeout = 1min}));
 }
 
 TEST_F(ElectionSamples, watchdog) {
-  int requests = 0;
-  const auto serve_one_request = [&] {
-    if (++requests == 3) shutting_down.request_stop();
+  int mails = 0;
+  const auto send_next_mail = [&](std::int64_t) {
+    if (++mails == 3) shutting_down.request_stop();
   };
+  const auto end = [&, stop = shutting_down.get_token()] {
+    // sample watchdog
+    const zkr::watchdog health(client, 5s, zkr::watchdog_scope::while_leading);
+    zkr::leader_election election(client, {.path = "/mailer/election", .id = "host-1:8080", .health = health});
 
-  // sample watchdog
-  const zkr::watchdog health(client, 5s, zkr::watchdog_scope::while_leading);
-  zkr::leader_election election(client, {.path = "/app/primary", .id = "host-1", .health = health});
-  auto end = election.run(
-      [&](zkr::leadership& lead) {
-        while (lead.go_on()) {
-          serve_one_request();  // if this hangs for 5 s, another candidate takes over
-          health.feed();
-        }
-      },
-      {.stop = shutting_down.get_token()});
-  // end
+    const auto term = [&](zkr::leadership& lead) {
+      while (lead.go_on()) {
+        send_next_mail(lead.fencing_token());  // if this hangs for 5 s, another candidate takes over
+        health.feed();
+      }
+    };
+    return election.run(term, {.stop = stop});
+    // end
+  }();
   EXPECT_EQ(end.error().code(), zkr::errc::cancelled);
-  EXPECT_GE(requests, 3);
+  EXPECT_GE(mails, 3);
 }
 
 TEST_F(ElectionSamples, observe) {
-  zkr::leader_election election(client, {.path = "/app/primary", .id = "host-1:8080"});
-  auto lead = election.campaign().value();
-  std::ostringstream out;
+  const auto lead = zkr::leader_election(client, {.path = "/mailer/election", .id = "host-1:8080"}).campaign().value();
 
-  // sample participants
-  auto candidates = election.participants();
-  if (!candidates) {
-    out << candidates.error().message() << '\n';
-  } else {
-    for (const auto& one : *candidates) out << one.id << (one.leads ? " leads\n" : " waits\n");
-  }
+  // sample observe
+  zkr::leader_election election(client, {.path = "/mailer/election"});
+
+  const zkr::subscription following = election.observe(
+      [](const zkr::leader_change& now) { std::cout << (now.leader ? now.leader->id : "no leader") << '\n'; });
   // end
-  EXPECT_EQ(out.str(), "host-1:8080 leads\n");
+  EXPECT_EQ(election.participants().value().at(0).id, "host-1:8080");
 }
 
 TEST_F(ElectionSamples, set_data) {

@@ -4,10 +4,12 @@
 
 #include <algorithm>
 #include <list>
+#include <map>
 #include <optional>
 
 #include "recipes/common/campaign.hpp"
 #include "recipes/leader_election/election_queue.hpp"
+#include "recipes/leader_election/pause_layout.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
 #include "zkrecipes/testing/simulation.hpp"
 
@@ -35,7 +37,21 @@ struct candidate {
   }
 };
 
+/// Has the name of a candidate of release 0.8.0, and takes its turn from a watch event without watching its own znode.
+class old_candidate final : public recipes::queue_machine {
+ public:
+  explicit old_candidate(const leader_election_options& options) : queue_machine(recipes::election_queue(options)) {}
+
+ private:
+  [[nodiscard]] std::string own_marker() const override {
+    return "id" + recipes::candidate_key(settings().id) + "-p0-latch-";
+  }
+};
+
 struct failover_world {
+  failover_world() = default;
+  explicit failover_world(simulation_options options) : world(std::move(options)) {}
+
   simulation world{{.tick_time = 1s}};
   std::list<candidate> all;
   candidate& outsider = connect("operator");
@@ -60,12 +76,30 @@ struct failover_world {
     auto& who = connect(std::move(id));
     auto queue = recipes::election_queue(who.options);
     queue.is_election = false;
+    return join_as(who, std::make_unique<recipes::queue_machine>(std::move(queue)));
+  }
+  candidate& join_as_old(std::string id) {
+    auto& who = connect(std::move(id));
+    return join_as(who, std::make_unique<old_candidate>(who.options));
+  }
+  candidate& join_as(candidate& who, std::unique_ptr<recipes::settled_machine> machine) {
     auto won = [&who](result<leadership> end) {
       if (end) who.lead = *std::move(end);
     };
-    recipes::start_campaign(who.zk, std::make_unique<recipes::queue_machine>(std::move(queue)), won, {});
+    recipes::start_campaign(who.zk, std::move(machine), won, {});
     settle();
     return who;
+  }
+  /// The IDs in the order of their znodes.
+  [[nodiscard]] std::string queue() const {
+    std::map<std::int64_t, std::string> by_age;
+    for (const auto& path : world.nodes("/e/_c_")) {
+      const auto found = world.find(path).value();
+      by_age[found.stat.czxid] = found.data;
+    }
+    std::string ids;
+    for (const auto& [czxid, id] : by_age) ids += id;
+    return ids;
   }
   void settle() { run(200ms); }
   /// Lets time pass, and checks after every event that there is at most one leader.

@@ -141,7 +141,7 @@ std::vector<std::string> candidates(scene& world) {
   return paths;
 }
 
-/// The victim chooses the last candidate, so that others have to step aside. Its rival chooses another one.
+/// The victim chooses the last candidate, so that it has to overtake others. Its rival chooses another one.
 void choose_successor(party& p) {
   const auto all = candidates(p.world);
   p.target = p.name == "a" ? all.back() : all.at(1);

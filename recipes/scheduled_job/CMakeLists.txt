@@ -2,6 +2,7 @@ target_sources(
   zkrecipes
   PRIVATE
     cron_fields.cpp
+    firings.cpp
     host_zone.cpp
     job_actions.cpp
     job_clocks.cpp

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "recipes/scheduled_job/firings.hpp"
 #include "recipes/scheduled_job/zone_file.hpp"
 
 namespace zkr::recipes {
@@ -52,8 +53,6 @@ result<std::string> selected_zone(const char* set, const std::string& etc) {
 
 result<std::string> host_time_zone(const std::string& etc) { return selected_zone(std::getenv("TZ"), etc); }
 
-result<std::string> system_time_zone() { return selected_zone(nullptr, "/etc"); }
-
 result<job_schedule> parse_local_schedule(std::string_view text, const std::string& zone) {
   constexpr std::string_view prefix = "CRON_TZ=";
   const bool names_zone = text.find(prefix) != std::string_view::npos;
@@ -71,6 +70,23 @@ result<job_schedule> parse_local_schedule(std::string_view text, const std::stri
   return error::with_detail(schedule.error().code(),
                             "this host's time zone, from TZ or /etc/localtime, cannot be used, so add --time-zone: " +
                                 schedule.error().detail());
+}
+
+result<void> check_zones_of_cron(const job_schedule& schedule, job_time now, const std::string& etc) {
+  const std::string own(zone_of_schedule(schedule.text()));
+  if (own.empty()) return {};
+  const auto check = [&](std::string_view source, const result<std::string>& zone) -> result<void> {
+    if (zone.has_value() && is_same_in_zone(schedule, *zone, now)) return {};
+    return unusable_zone(fmt::format(
+        "{} is {}, but {} {}, and crons differ in which zone they obey; add --time-zone with the zone in which your "
+        "scheduler starts this command",
+        std::getenv("TZ") != nullptr ? "TZ" : "the system's time zone", own, source,
+        zone.has_value() ? "is " + *zone : "cannot be used (" + zone.error().detail() + ")"));
+  };
+  if (const char* const set = std::getenv("CRON_TZ"); set != nullptr && *set != '\0') {
+    if (auto checked = check("CRON_TZ", selected_zone(set, etc)); !checked) return checked;
+  }
+  return check("the system's time zone", selected_zone(nullptr, etc));
 }
 
 }  // namespace zkr::recipes

@@ -13,10 +13,15 @@ namespace zkr::recipes {
 ///
 /// @par Errors  invalid_argument, if there is no name, or if the file in use has other rules than the zone of that name.
 [[nodiscard]] result<std::string> host_time_zone(const std::string& etc = "/etc");
-/// The same, but it ignores `TZ`, as Debian's cron does.
-[[nodiscard]] result<std::string> system_time_zone();
 
 /// Like job_schedule::parse(), for `--time-zone`. If `zone` is empty, a cron expression is in this host's zone.
 [[nodiscard]] result<job_schedule> parse_local_schedule(std::string_view text, const std::string& zone);
+
+/// Checks that a schedule in this host's zone has the same firings by `TZ`, by `CRON_TZ` and by the system's zone. Crons
+/// differ in which of the three they obey, and pass both variables on to the job in any case.
+///
+/// @par Errors  invalid_argument, if the firings differ, or if one of the zones cannot be used.
+[[nodiscard]] result<void> check_zones_of_cron(const job_schedule& schedule, job_time now,
+                                               const std::string& etc = "/etc");
 
 }  // namespace zkr::recipes

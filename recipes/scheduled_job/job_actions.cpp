@@ -58,7 +58,7 @@ result<void> add_action(job_history& history, job_record request, bool may_be_wr
   if (was_written || is_in_effect) return {};
 
   request.schedule = records.front().schedule;
-  const auto schedule = job_schedule::parse(request.schedule);
+  const auto schedule = job_schedule::parse(request.schedule, "UTC");
   if (!schedule)
     return error::with_detail(errc::unsupported, "cannot evaluate the job's schedule: " + schedule.error().detail());
   request.scheduled = closed_until(history, *schedule).value_or(request.started);
@@ -92,6 +92,16 @@ const job_record* current_pause(const std::vector<job_record>& records) {
     if (one.action == job_action::resume) break;
   }
   return nullptr;
+}
+
+bool was_paused_at(const std::vector<job_record>& records, job_time firing) {
+  const job_record* resume = nullptr;
+  for (const auto& one : records) {
+    if (one.action == job_action::resume) resume = &one;
+    if (one.action == job_action::pause && resume != nullptr && one.started < firing && firing <= resume->started)
+      return true;
+  }
+  return false;
 }
 
 std::optional<job_time> pending_retry(const std::vector<job_record>& records) {

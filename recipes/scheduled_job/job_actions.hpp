@@ -5,11 +5,13 @@
 
 #include "recipes/scheduled_job/job_history.hpp"
 
-// An operator's requests. They are entries of the history, and only their order counts, not their dates.
+// An operator's requests. They are entries of the history, and their order decides which of them are in effect.
 namespace zkr::recipes {
 
 /// Returns the entry of the pause that is in effect, or null.
 [[nodiscard]] const job_record* current_pause(const std::vector<job_record>& records);
+/// Whether a firing lies between a pause and its resume.
+[[nodiscard]] bool was_paused_at(const std::vector<job_record>& records, job_time firing);
 /// Returns the firing of a retry that has not run yet.
 [[nodiscard]] std::optional<job_time> pending_retry(const std::vector<job_record>& records);
 /// Returns the last firing, if it has failed or was missed.

@@ -133,30 +133,57 @@ class schedules(tool_test):
         run = self.zkr("check", "--job", "/job", *options)
         return run.returncode, run.stdout.decode()
 
-    def test_a_zone_that_cron_ignores_is_ignored_too(self):
-        """The schedule fires in each minute of two hours of the system's zone."""
-        hour = int(subprocess.check_output(["date", "+%H"], env={"PATH": os.environ["PATH"]}))
-        there = int(subprocess.check_output(["date", "+%H"], env=os.environ | {"TZ": "Asia/Tokyo"}))
-        zone = "Asia/Tokyo" if 4 <= (there - hour) % 24 <= 20 else "America/Chicago"
-        words = ["--schedule", f"* {hour},{(hour + 1) % 24} * * *"]
-        show = ["--", "printenv", "ZKR_SCHEDULED_MS"]
-        for number, missed in enumerate(("latest", "skip")):
-            firing = self.succeeds("lock", f"/job{number}", *words, "--missed", missed, *show, env={"TZ": zone})
-            self.assertLess(time.time() - int(firing) / 1000, 600)
-        firing = self.succeeds("lock", "/named", *words, "--time-zone", zone, *show, env={"TZ": zone})
-        self.assertGreater(time.time() - int(firing) / 1000, 3600)
-        self.succeeds("lock", "/always", "--schedule", "* * * * *", "--", "true", env={"TZ": zone})
+    def test_zones_that_a_cron_may_obey_must_agree(self):
+        line = ("lock", "/job", "--schedule", "0 0 29 feb *")
+        for variable in ("TZ", "CRON_TZ"):
+            self.fails(2, "add --time-zone", *line, "--", "true", env={variable: "Pacific/Chatham"})
+        self.assertEqual(self.check()[0], 3)
+        both = {"TZ": "Pacific/Chatham", "CRON_TZ": "Asia/Tokyo"}
+        self.succeeds(*line, "--time-zone", "UTC", "--", "true", env=both)
+        for number, schedule in enumerate(("*/5 * * * *", "@every 1h", "CRON_TZ=UTC 0 0 29 feb *")):
+            self.succeeds("lock", f"/job{number}", "--schedule", schedule, "--", "true", env=both)
+
+    def test_only_a_named_zone_changes_the_zone(self):
+        schedule = "0 0 29 feb *"
+        self.succeeds("lock", "/job", "--schedule", schedule, "--time-zone", "Pacific/Chatham", "--", "true")
+        for words in (("lock", "/job", "--schedule"), ("cron", "/job")):
+            self.fails(1, "the job last used Pacific/Chatham", *words, schedule, "--", "echo", "ran")
+        self.assertEqual(self.zkr("lock", "/job", "--schedule", schedule, "--time-zone", "UTC", "--", "echo", "ran").stdout, b"ran\n")
+
+    def test_early_call_waits_for_its_firing_beyond_the_limit_for_the_lock(self):
+        """The period is the time since 1970, so its first multiple is a few seconds away."""
+        firing = int(time.time()) + 4 * FACTOR
+        said = self.succeeds("--timeout", f"{2 * FACTOR}s", "lock", "/job", "--schedule", f"@every {firing}s", "printenv", "ZKR_SCHEDULED_MS")
+        self.assertEqual(int(said), firing * 1000)
+
+    def test_call_waits_for_a_short_retry_delay_unless_it_only_tries(self):
+        line = ("lock", "/job", "--schedule", "@every 1000000h")
+        self.assertEqual(self.zkr(*line, "false").returncode, 1)
+        self.fails(1, "its retry delay lasts until", *line, "--retry-delay", "1h", "true")
+        self.fails(1, "its retry delay lasts until", *line, "--retry-delay", "30s", "--try", "true")
+        self.assertEqual(self.succeeds(*line, "--retry-delay", "2s", "printenv", "ZKR_ATTEMPT"), "2\n")
+
+    def test_stopped_call_does_not_exit_with_0(self):
+        wait_until(self.elect("/job", "--events", session_ms=20000).events, "the holder")
+        waiter = self.elect("/job", "--schedule", "@every 1000000h", "-E", "0", "--id", "waiter", "true", verb="lock")
+        wait_until(lambda: b"waiter" in self.zkr("who", "/job").stdout, "the waiter")
+        waiter.send(signal.SIGTERM)
+        self.assertEqual(waiter.wait(), 110)
+
+    def test_success_that_is_not_recorded_is_a_failure(self):
+        run = self.zkr("lock", "/job", "--schedule", "@every 1000000h", "--", TOOL, "acl", "set", "/job-runs", "world:anyone:ra")
+        self.assertEqual(run.returncode, 1)
+        self.assertIn(b"this run could not be recorded", run.stderr)
 
     def test_crontab_line_runs_each_firing_once(self):
         self.assertEqual(self.check()[0], 3)
-        line = ("lock", "/job", "--schedule", "0 0 29 feb *", "-c")
-        zone = {"TZ": "Asia/Tokyo"}
-        self.assertEqual(self.zkr(*line, "exit 3", env=zone).returncode, 3)
+        line = ("lock", "/job", "--schedule", "0 0 29 feb *", "--time-zone", "Asia/Tokyo", "-c")
+        self.assertEqual(self.zkr(*line, "exit 3").returncode, 3)
         self.assertRegex(self.check("--grace", "5000d")[1], "^ZOOKEEPER WARNING - job /job: .* failed with status 3")
         self.assertEqual(self.check()[0], 2)
         self.assertRegex(self.zkr("doctor", "/job").stdout.decode(), "/job: .*overdue since .* -> see zkr history /job")
-        self.assertRegex(self.succeeds(*line, "echo $ZKR_SCHEDULED $ZKR_ATTEMPT", env=zone), r"^20\d\d-02-28T15:00:00Z 2\n$")
-        self.assertEqual(self.succeeds(*line, "echo again", "--time-zone", "Asia/Tokyo"), "")
+        self.assertRegex(self.succeeds(*line, "echo $ZKR_SCHEDULED $ZKR_ATTEMPT"), r"^20\d\d-02-28T15:00:00Z 2\n$")
+        self.assertEqual(self.succeeds(*line, "echo again"), "")
         self.assertEqual(self.check()[0], 0)
         self.assertIn("scheduled job (CRON_TZ=Asia/Tokyo 0 0 29 feb *): the run that", self.succeeds("who", "/job"))
         self.assertNotIn("/job", self.zkr("doctor", "/").stdout.decode())
@@ -197,7 +224,7 @@ class schedules(tool_test):
     def test_job_without_attempts_left_is_not_done(self):
         line = ("lock", "/job", "--once-per", "24h", "--attempts", "1", "-c", "exit 3")
         self.assertEqual(self.zkr(*line).returncode, 3)
-        self.fails(1, "the job is not done", *line)
+        self.fails(1, "has no attempt left", *line)
         self.assertIn("a successful run has been due since", self.check()[1])
 
     def test_firing_that_this_call_gives_up_is_named_once(self):
@@ -211,21 +238,24 @@ class schedules(tool_test):
         schedule = "CRON_TZ=UTC 0 0 29 feb *"
         self.elect("/job", schedule, "--start-within", "100000h", "--attempts", "1", "--", "false", verb="cron")
         wait_until(lambda: b"missed" in self.zkr("history", "/job").stdout, "the host to give up")
-        self.fails(1, "of another host allows no run now", "lock", "/job", "--schedule", schedule, "--", "true")
+        self.fails(1, "was given up without a successful run", "lock", "/job", "--schedule", schedule, "--", "true")
 
-    def test_changed_schedule_is_recorded_at_once(self):
+    def test_call_fails_if_another_schedule_has_closed_its_firing(self):
         self.succeeds("lock", "/job", "--schedule", "@every 1s", "true")
-        for schedule in ["0 0 29 feb *", "0 1 29 feb *"]:
-            self.assertIn(b"last used", self.zkr("lock", "/job", "--schedule", schedule, "false").stderr)
-        self.assertRegex(self.check()[1], r"OK .* succeeded; the next run is due by 20\d\d-0[23]-")
-        self.assertEqual([one["status"] for one in json.loads(self.succeeds("history", "/job", "--json"))], [-3, 0])
+        before = self.succeeds("get", "/job-runs")
+        self.fails(1, "give each schedule its own path", "lock", "/job", "--schedule", "0 0 29 feb *", "echo", "ran")
+        self.assertEqual(self.succeeds("get", "/job-runs"), before)
 
-    def test_changed_schedule_waits_for_its_next_firing(self):
+    def test_changed_schedule_waits_for_its_next_firing_only_in_cron(self):
         """The job has succeeded at the last firing of its old schedule, and the new one has had firings since."""
-        self.succeeds("lock", "/job", "--schedule", "@every 1000000h", "true")
-        run = self.zkr("lock", "/job", "--schedule", "CRON_TZ=UTC 0 0 29 feb *", "--start-within", "1ms", "echo", "ran")
-        self.assertEqual((run.returncode, run.stdout), (0, b""))
+        schedule = "CRON_TZ=UTC 0 0 29 feb *"
+        for path in ("/job", "/line"):
+            self.succeeds("lock", path, "--schedule", "@every 1000000h", "true")
+        self.assertEqual(self.zkr("lock", "/line", "--schedule", schedule, "echo", "ran").stdout, b"ran\n")
+        host = self.elect("/job", schedule, "--", "echo", "ran", verb="cron")
+        wait_until(lambda: "last used" in host.err(), "the new schedule")
         self.assertRegex(self.check()[1], r"OK .* succeeded; the next run is due by 20\d\d-02-29")
+        self.assertEqual([one["status"] for one in json.loads(self.succeeds("history", "/job", "--json"))], [-3, 0])
 
     def test_stopped_host_spends_no_attempt(self):
         started = self.folder / "started"

@@ -119,9 +119,9 @@ void fuzz_job_history(std::string_view text) {
   constexpr zkr::job_time now{std::chrono::milliseconds(1'800'000'000'000)};
   (void)cli::judge_job(history->records, now, cli::default_job_grace);
   for (const char* schedule : {"@once-per 1h", "@every 1s", "0 3 * * 1-5"}) {
-    const auto plan =
-        zkr::recipes::plan_job(*history, {.path = "/job", .schedule = zkr::job_schedule::parse(schedule).value()},
-                               {.clocks = {.host = now, .server = now}});
+    const auto plan = zkr::recipes::plan_job(
+        *history, {.path = "/job", .schedule = zkr::job_schedule::parse(schedule, "UTC").value()},
+        {.clocks = {.host = now, .server = now}});
     require(plan.attempt == 0 || plan.history.records.front().started == now, "a run is recorded when it starts");
   }
 }

@@ -123,6 +123,7 @@ zkr_add_test(
 zkr_add_test(
   recipes_jobs
   ONE_THREAD
+  scheduled_job/job_call_property_test.cpp
   scheduled_job/job_hosts_test.cpp
   scheduled_job/job_plan_test.cpp
   scheduled_job/job_property_test.cpp
@@ -234,6 +235,7 @@ zkr_add_test(
   mutex/lock_samples_test.cpp
   multi_lock/multi_lock_samples_test.cpp
   partition_group/partition_samples_test.cpp
+  scheduled_job/job_samples_test.cpp
   semaphore/semaphore_samples_test.cpp
   common/small_samples_test.cpp
   common/registration_samples_test.cpp

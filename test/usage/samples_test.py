@@ -33,6 +33,7 @@ ELSEWHERE = {
     "test/sim/own_write_test.cpp": "it runs in the simulation",
     "test/sim/exploration_test.cpp": "competing clients run it in the simulation",
     "test/recipes/partition_group/partition_samples_test.cpp": "a client that rewrites the epochs takes all partitions away",
+    "test/recipes/scheduled_job/job_samples_test.cpp": "a client that rewrites the history makes every call fail",
     "test/security/kerberos_test.cpp": "it only sets options, and needs a KDC and Apache ZooKeeper",
 }
 # The arguments that follow the server's address.

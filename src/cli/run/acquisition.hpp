@@ -51,9 +51,10 @@ enum class wait_mode { wait, try_once };
 [[nodiscard]] acquisition permit_acquisition(std::int32_t permits, const contender_options& contender, wait_mode mode);
 /// Acquires the lock for one step of the reservation `id`.
 [[nodiscard]] acquisition step_acquisition(const contender_options& contender, const std::string& id, wait_mode mode);
-/// Acquires the lock of a job for one run, which it stores in `run`. The grant is empty if no firing is due.
+/// Acquires the lock of a job for one run, which it stores in `run`. The grant is empty if the job is done or paused.
 [[nodiscard]] acquisition job_acquisition(const scheduled_job_options& options, const contender_options& contender,
-                                          recipes::job_wait how, const std::shared_ptr<job_run>& run);
+                                          recipes::job_wait how, bool has_host_zone,
+                                          const std::shared_ptr<job_run>& run);
 /// Tries once, and then waits for what is left of `limit`. As in flock(1), a short limit does not fail on a free lock.
 [[nodiscard]] acquisition try_then_wait(const acquisition& trying, const acquisition& waiting, duration limit);
 

@@ -23,7 +23,8 @@ instant of the firing as ZKR_SCHEDULED (in UTC) and ZKR_SCHEDULED_MS (since 1970
 zkr keeps running until it gets SIGTERM or SIGINT. It then forwards the signal to COMMAND, if that
 is running, and exits with status 0. If Ctrl-C kills COMMAND, zkr ends by SIGINT too (status 130).
 If COMMAND fails while this host has a fault, such as a closed standard output, zkr exits with
-status 1, or with 126 or 127 if COMMAND cannot be started.
+status 1, or with 126 or 127 if COMMAND cannot be started. Without --time-zone, zkr also exits with
+status 1 if this host's zone gives other firings than the zone that the job last used.
 
 Examples:
   zkr cron /jobs/backup '30 2 * * *' --time-zone Europe/Berlin -- backup --all

@@ -2,32 +2,14 @@
 
 #include <fmt/format.h>
 
-#include <cstdlib>
-
 #include "cli/common/command_line.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/status/job_status.hpp"
+#include "recipes/scheduled_job/firings.hpp"
 #include "recipes/scheduled_job/host_zone.hpp"
 
 namespace zkr::cli {
-namespace {
-
-/// Debian's cron passes a crontab's `TZ` on to the job, but starts the job by the system's zone. Other crons obey `TZ`.
-/// @return the schedule in the system's zone if only that one fires now, and otherwise `schedule`.
-job_schedule in_zone_of_cron(const job_arguments& given, const job_schedule& schedule, job_time started) {
-  const auto fires_now = [&](const job_schedule& one) {
-    const auto latest = one.latest_at(started);
-    return latest && started - *latest <= std::chrono::minutes(1);
-  };
-  if (std::getenv("TZ") == nullptr || given.once_per || !given.zone.empty() || fires_now(schedule)) return schedule;
-  const auto zone = recipes::system_time_zone();
-  if (!zone.has_value()) return schedule;
-  const auto of_cron = job_schedule::parse(given.expression, *zone);
-  return of_cron && fires_now(*of_cron) ? *of_cron : schedule;
-}
-
-}  // namespace
 
 void add_job_options(CLI::App& command, job_arguments& into) {
   auto& options = into.options;
@@ -35,7 +17,8 @@ void add_job_options(CLI::App& command, job_arguments& into) {
     return option->each([&into, option](const std::string&) { into.given.push_back(option->get_name()); });
   };
   noted(command.add_option("--time-zone", into.zone,
-                           "Time zone of the cron expression, such as Europe/Berlin (default: this host's)"))
+                           "Time zone of the cron expression, such as Europe/Berlin (default: this host's).\n"
+                           "You need it to change the zone of a job, or if the hosts' zones differ"))
       ->type_name("ZONE");
   using enum missed_firings;
   noted(add_choice<missed_firings>(command, "--missed", options.missed,
@@ -76,9 +59,13 @@ result<void> set_job(holder_settings& settings, const job_arguments& given, reci
   if (!settings.job) settings.job = std::make_shared<job_run>();
   settings.repeats = how == recipes::job_wait::for_firing;
   settings.has_period = options.schedule.approximate_period().has_value();
+  const bool has_host_zone = given.zone.empty() && given.expression.find("CRON_TZ=") == std::string::npos;
   if (!settings.repeats) {
-    const job_time started{std::chrono::milliseconds(wall_clock_ms())};
-    options.schedule = in_zone_of_cron(given, options.schedule, started);
+    const job_time now{std::chrono::milliseconds(wall_clock_ms())};
+    if (has_host_zone) {
+      if (auto checked = recipes::check_zones_of_cron(options.schedule, now); !checked) return checked;
+    }
+    const auto started = now + recipes::early_start_wait(options.schedule, now);
     settings.is_behind = [firings = options.schedule, started](job_time done) {
       // Only a requested retry runs a firing that is so old.
       if (const auto period = firings.approximate_period()) return started - done >= *period / 2;
@@ -90,10 +77,8 @@ result<void> set_job(holder_settings& settings, const job_arguments& given, reci
     const auto next = firings.next_after(firing);
     return next ? *next - firing : duration::max();
   };
-  settings.may_give_up =
-      options.max_attempts > 0 || options.retry_delay > duration::zero() || options.missed == missed_firings::skip;
   settings.run_limit = options.run_limit;
-  settings.acquisition = job_acquisition(options, settings, how, settings.job);
+  settings.acquisition = job_acquisition(options, settings, how, has_host_zone, settings.job);
   return {};
 }
 

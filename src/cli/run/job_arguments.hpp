@@ -21,7 +21,7 @@ struct job_arguments {
 void add_job_options(CLI::App& command, job_arguments& into);
 
 /// Makes `settings` run the job. It needs the path, the ID and the ACL.
-/// @par Errors  those of job_schedule::parse().
+/// @par Errors  those of job_schedule::parse() and check_zones_of_cron().
 [[nodiscard]] result<void> set_job(holder_settings& settings, const job_arguments& given, recipes::job_wait how);
 
 }  // namespace zkr::cli

@@ -41,8 +41,11 @@ but with /bin/sh instead of $SHELL. You can omit the `--`, unless COMMAND has on
 The exit status is that of COMMAND (128+N if signal N killed it, 126 or 127 if it could not be
 started), or one of these:
   0    With --schedule or --once-per: the job is already done, or is paused.
-  1    The job is not done, but --attempts, --retry-delay or --missed skip allows no run now.
-       Also: zkr runs under the same lock, and would wait for itself without a limit.
+  1    The job is not done, and may not run now: --attempts, --retry-delay or --missed skip forbids
+       it, another schedule has closed the firing, or this host's time zone is not the job's.
+       Also: a job's success could not be recorded, or zkr runs under the same lock, and would
+       wait for itself without a limit.
+  2    A usage error. --schedule needs --time-zone if TZ, CRON_TZ and the system's zone disagree.
   110  The lock was not acquired, because --timeout passed, a signal arrived, or --try found the
        lock taken. -E selects another status. After Ctrl-C, zkr ends by SIGINT instead.
        If zkr could not connect to a server in time, the status is 1.
@@ -134,9 +137,9 @@ void add_lock_command(CLI::App& app, command_line& line) {
   command->add_option("-c,--command", given->script, "Run LINE with /bin/sh as the COMMAND")->type_name("LINE");
   auto* schedule = command
                        ->add_option("--schedule", given->job.expression,
-                                    "Run COMMAND once per firing of the cron expression EXPR, on the first host that "
-                                    "gets\nthe lock. If it fails, the next host runs it again. zkr does not wait for "
-                                    "the firing:\nstart it from a crontab line with the same EXPR, or use zkr cron")
+                                    "Run COMMAND for the latest firing of the cron expression EXPR, on the first host\n"
+                                    "that gets the lock. If it fails, the next host runs it again. Start zkr from a\n"
+                                    "crontab line with the same EXPR, and give each line its own PATH")
                        ->type_name("EXPR");
   add_duration(
       *command, "--once-per", &given->job.once_per,

@@ -72,6 +72,13 @@ std::optional<job_time> next_due(job_runs runs, const job_runs& registrations, c
   return due;
 }
 
+bool has_last_result_failed(const job_runs& runs) {
+  const auto last = std::find_if(runs.begin(), runs.end(), [](const job_record& one) {
+    return !one.misdated && one.outcome != job_outcome::registered && one.outcome != job_outcome::running;
+  });
+  return last != runs.end() && last->outcome != job_outcome::succeeded;
+}
+
 }  // namespace
 
 result<job_runs> read_runs(const operations& on, const std::string& lock, const call_options& wait) {
@@ -82,14 +89,6 @@ result<job_runs> read_runs(const operations& on, const std::string& lock, const 
   auto history = recipes::parse_job_history(node->data, path);
   if (!history) return history.error();
   return std::move(history->records);
-}
-
-std::optional<std::string> last_failure(const job_runs& runs) {
-  const auto last = std::find_if(runs.begin(), runs.end(), [](const job_record& one) {
-    return !one.misdated && one.outcome != job_outcome::registered && one.outcome != job_outcome::running;
-  });
-  if (last == runs.end() || last->outcome == job_outcome::succeeded) return std::nullopt;
-  return describe_record(*last);
 }
 
 bool belongs_to_job(const operations& on, std::string path, const call_options& wait) {
@@ -155,7 +154,7 @@ job_health judge_job(const job_runs& runs, job_time now, duration grace) {
     say(level::warning, describe_record(valid[1]));
   }
 
-  const auto schedule = job_schedule::parse(health.schedule);
+  const auto schedule = job_schedule::parse(health.schedule, "UTC");
   if (recipes::pending_retry(runs)) say(level::ok, "a retry has been requested");
   if (const auto* const pause = recipes::current_pause(runs)) {
     health.paused = pause->started;
@@ -223,7 +222,7 @@ recipe_findings findings_of_job(const std::string& path, const job_status& job) 
   if (health.paused)
     found.push_back(
         {recipe_level::warning, "job_paused", path, health.text, "to end the pause, run zkr job resume " + word});
-  if (const auto schedule = job_schedule::parse(health.schedule); !schedule) {
+  if (const auto schedule = job_schedule::parse(health.schedule, "UTC"); !schedule) {
     found.push_back({recipe_level::unknown, "not_read", path,
                      "cannot tell whether the job is overdue: " +
                          (health.schedule.empty() ? "its history has no schedule" : schedule.error().detail())});
@@ -247,7 +246,7 @@ recipe_findings findings_of_job(const std::string& path, const job_status& job) 
         "see zkr history {}, and the logs of the job's hosts; {}if the job is retired and stopped on all hosts, run "
         "zkr rm {}, which deletes the record of its finished firings",
         word,
-        last_failure(job.runs) && !recipes::pending_retry(job.runs)
+        has_last_result_failed(job.runs) && !recipes::pending_retry(job.runs)
             ? "to repeat the firing, run zkr job retry " + word + "; "
             : "",
         shell_word(recipes::job_history_path(path)));

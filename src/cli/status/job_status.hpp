@@ -52,8 +52,6 @@ struct job_status {
 [[nodiscard]] result<job_status> read_job(client& with, const std::string& path, duration grace = default_job_grace);
 [[nodiscard]] recipe_findings findings_of_job(const std::string& path, const job_status& job);
 
-/// Describes the job's last result, unless that is a success.
-[[nodiscard]] std::optional<std::string> last_failure(const job_runs& runs);
 /// Whether `path` is known to be the lock or the history of a job.
 [[nodiscard]] bool belongs_to_job(const operations& on, std::string path, const call_options& wait);
 

@@ -20,13 +20,17 @@ const job_time day_one = utc_time(2027, 3, 1);
 class job_planning : public ::testing::Test {
  public:
   void use(const char* schedule) {
-    options.schedule = job_schedule::parse(schedule).value();
+    options.schedule = job_schedule::parse(schedule, "UTC").value();
     history = {};
   }
 
+  void change_to(const char* schedule) { options.schedule = job_schedule::parse(schedule, "UTC").value(); }
+
   /// A host calls at `now` by its own clock. @return whether it ran the job.
   bool call(job_time now, int status = 0, std::chrono::milliseconds clock_ahead = {}) {
-    plan = plan_job(history, options, {.clocks = {.host = now, .server = now - clock_ahead}, .stays = stays});
+    plan = plan_job(
+        history, options,
+        {.clocks = {.host = now, .server = now - clock_ahead}, .stays = stays, .has_host_zone = has_host_zone});
     history = plan.history;
     if (plan.attempt > 0) {
       history.records.front().exit_status = status;
@@ -68,6 +72,7 @@ class job_planning : public ::testing::Test {
 
   scheduled_job_options options{.path = "/job", .max_attempts = 0, .retry_delay = {}, .max_clock_skew = std::nullopt};
   bool stays = false;
+  bool has_host_zone = false;
   job_history history;
   job_plan plan;
 };
@@ -125,6 +130,7 @@ TEST_F(job_planning, an_upgrade_neither_repeats_nor_skips_a_run) {
           const bool old = (old_is_first >> day & 1U) != 0;
           ASSERT_TRUE(old ? old_call(firing) : call(firing)) << schedule << ' ' << old_is_first << ' ' << day;
           ASSERT_FALSE(call(firing + 30min) || old_call(firing + 30min)) << schedule << ' ' << old_is_first;
+          ASSERT_EQ(plan.failure, "") << schedule << ' ' << old_is_first;
         }
         EXPECT_THAT(entries(), ::testing::Not(HasSubstr("missed")));
       }
@@ -148,6 +154,7 @@ TEST_F(job_planning, a_clock_that_is_ahead_does_not_stop_the_others) {
     for (int day = 1; day < 8; ++day) {
       const bool has_run_early = day == 5 && !options.schedule.approximate_period();
       EXPECT_EQ(call(day_one + 3h + day * 24h), !has_run_early) << schedule << day;
+      EXPECT_EQ(plan.failure, "") << schedule << day;
       EXPECT_EQ(plan.warnings.size(), day == 1 || has_run_early ? 1U : 0U);
     }
   }
@@ -230,6 +237,7 @@ TEST_F(job_planning, a_clock_that_is_behind_does_not_repeat_a_run) {
   const auto before = history;
   EXPECT_FALSE(call(day_one + 3h - 365 * 24h, 0, -365 * 24h));
   EXPECT_THAT(plan.warnings, ::testing::ElementsAre(HasSubstr("this host's clock shows 2026-03-01")));
+  EXPECT_THAT(plan.failure, HasSubstr("correct the clocks"));
   EXPECT_EQ(history, before);
 }
 
@@ -256,11 +264,15 @@ TEST_F(job_planning, retries_are_delayed_and_counted) {
   options.max_attempts = 2;
   options.retry_delay = 1min;
   ASSERT_TRUE(call(day_one, 1));
-  EXPECT_FALSE(call(day_one + 59s));
-  EXPECT_EQ(plan.sleep, 1s);
+  EXPECT_FALSE(call(day_one + 29s) || plan.awaits_retry);
+  EXPECT_THAT(plan.failure, HasSubstr("lasts until 2027-03-01T00:01:00Z"));
+  EXPECT_FALSE(call(day_one + 30s));
+  EXPECT_TRUE(plan.awaits_retry && plan.failure.empty());
+  EXPECT_EQ(plan.sleep, 30s);
   EXPECT_TRUE(call(day_one + 1min, 1));
   EXPECT_EQ(plan.attempt, 2);
   EXPECT_FALSE(call(day_one + 1h));
+  EXPECT_THAT(plan.failure, HasSubstr("use zkr job retry /job"));
   EXPECT_EQ(entries(), "failed 0; failed 0; missed 0-0; ");
 }
 
@@ -281,9 +293,9 @@ TEST_F(job_planning, a_changed_schedule_takes_effect_at_its_next_firing) {
           stays = waits;
           options.missed = policy;
           ASSERT_TRUE(call(day_one + 2h));
-          options.schedule = job_schedule::parse(next).value();
+          options.schedule = job_schedule::parse(next, "UTC").value();
           const auto edited = day_one + 14h + 5min;
-          EXPECT_TRUE(starts_at_firing || !call(edited)) << next;
+          EXPECT_TRUE(starts_at_firing || !waits || !call(edited)) << next;
           const auto firing = options.schedule.next_after(edited).value_or(edited);
           ASSERT_TRUE(call(firing + 1s)) << next;
           EXPECT_EQ(history.records.front().scheduled, firing) << next;
@@ -299,16 +311,72 @@ TEST_F(job_planning, a_changed_schedule_makes_up_for_an_open_firing) {
     use("0 2 * * *");
     options.missed = missed_firings::run_all;
     ASSERT_TRUE(call(day_one + 2h));
-    options.schedule = job_schedule::parse(next).value();
+    options.schedule = job_schedule::parse(next, "UTC").value();
     EXPECT_TRUE(call(day_one + 38h)) << next;
     EXPECT_FALSE(call(day_one + 38h)) << next;
+  }
+}
+
+TEST_F(job_planning, a_call_runs_the_latest_firing_of_a_changed_schedule_however_late_it_is) {
+  use("0 2 * * *");
+  ASSERT_TRUE(call(day_one + 2h));
+  change_to("0 1 * * *");
+  ASSERT_TRUE(call(day_one + 25h + 3min));
+  EXPECT_EQ(entries(), "succeeded 0; succeeded 1; ");
+}
+
+TEST_F(job_planning, a_call_fails_and_writes_nothing_if_another_schedule_has_closed_its_firing) {
+  use("0 2 * * *");
+  ASSERT_TRUE(call(day_one + 2h));
+  const auto before = history;
+  for (const char* other : {"0 2 * * 1", "0 1 * * *"}) {
+    change_to(other);
+    EXPECT_FALSE(call(day_one + 2h + 1s));
+    EXPECT_THAT(plan.failure, HasSubstr("its own path")) << other;
+    EXPECT_EQ(history, before);
+  }
+  change_to("00 02 * * 0-6");
+  EXPECT_FALSE(call(day_one + 2h + 1s));
+  EXPECT_TRUE(plan.failure.empty() && plan.warnings.empty());
+  EXPECT_EQ(history, before);
+}
+
+TEST_F(job_planning, a_firing_that_was_passed_over_is_no_success) {
+  use("@daily");
+  stays = true;
+  ASSERT_FALSE(call(day_one + 9h));
+  EXPECT_EQ(plan.failure, "");
+  stays = false;
+  EXPECT_FALSE(call(day_one + 10h));
+  EXPECT_THAT(plan.failure, HasSubstr("wait for the next firing"));
+  options.missed = missed_firings::skip;
+  EXPECT_FALSE(call(day_one + 25h));
+  EXPECT_THAT(plan.failure, HasSubstr("was given up"));
+}
+
+TEST_F(job_planning, only_a_named_zone_changes_the_zone) {
+  if (!job_schedule::cron("@daily", "Asia/Tokyo")) GTEST_SKIP() << "there are no time zones";
+  for (const bool waits : {false, true}) {
+    use("CRON_TZ=Europe/Berlin 0 1 * * *");
+    stays = waits;
+    has_host_zone = true;
+    ASSERT_TRUE(call(day_one));
+    change_to("CRON_TZ=Europe/Paris 0 2 * * *");
+    ASSERT_TRUE(call(day_one + 1h));
+    const auto before = history;
+    change_to("CRON_TZ=UTC 0 2 * * *");
+    EXPECT_FALSE(call(day_one + 2h));
+    EXPECT_THAT(plan.failure, HasSubstr("is UTC, but the job last used Europe/Paris"));
+    EXPECT_EQ(history, before);
+    has_host_zone = false;
+    EXPECT_TRUE(call(day_one + 2h));
   }
 }
 
 TEST_F(job_planning, a_different_schedule_is_reported) {
   use("@daily");
   call(day_one);
-  options.schedule = job_schedule::cron("@hourly").value();
+  options.schedule = job_schedule::cron("@hourly", "UTC").value();
   call(day_one + 1h);
   EXPECT_THAT(plan.warnings, ::testing::ElementsAre(HasSubstr("last used 'CRON_TZ=UTC @daily'")));
 }

@@ -133,7 +133,8 @@ class scenario {
     if (one.stays)
       return job.async_start_next([this, &one](result<job_run> got) { work(one, std::move(got).value()); });
     job.async_start_due([this, &one](result<std::optional<job_run>> got) {
-      if (got.value()) return work(one, **std::move(got));
+      if (got.has_value() && *got) return work(one, **std::move(got));
+      EXPECT_TRUE(got.has_value() || got.error().code() == errc::invalid_state) << got.error().message();
       later(one, 1s, [&one] { exit(one); });
     });
   }

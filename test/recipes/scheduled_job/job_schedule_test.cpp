@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "recipes/scheduled_job/debian_cron.hpp"
+#include "recipes/scheduled_job/firings.hpp"
 
 namespace zkr::testing::job_schedules {
 namespace {
@@ -88,15 +89,59 @@ TEST(cron_expression, errors_name_the_value) {
                                                                {"@every 999ms", "a second or longer"},
                                                                {std::string(2000, '1'), "at most 1024"}};
   for (const auto& [text, says] : wrong) {
-    const auto schedule = job_schedule::parse(text);
+    const auto schedule = job_schedule::parse(text, "UTC");
     ASSERT_FALSE(schedule) << text;
     EXPECT_EQ(schedule.error().code(), errc::invalid_argument);
     EXPECT_THAT(schedule.error().message(), ::testing::HasSubstr(says));
   }
 }
 
+TEST(job_firings, decide_whether_two_schedules_are_the_same) {
+  if (!job_schedule::cron("@daily", "Asia/Tokyo")) GTEST_SKIP() << "there are no time zones";
+  // The schedules of a row are the same, and those of different rows are not.
+  const std::vector<std::vector<const char*>> rows{
+      {"0 2 * * *", "00 02 1-31 * 0-7", "CRON_TZ=Etc/GMT-1 0 3 * * *"},
+      {"CRON_TZ=Europe/Berlin 0 2 * * *", "CRON_TZ=Europe/Paris 0 2 * * *"},
+      {"CRON_TZ=Europe/London 0 2 * * *"},
+      {"0 2 * * 1-5"},
+      {"0 2 1-30 * *"},
+      {"0 2 * 1-11 *"},
+      {"0 2 * 1,3-12 *"},
+      {"0 2,14 * * *"},
+      {"*/5 * * * *", "@every 5m", "CRON_TZ=Asia/Kathmandu */5 * * * *"},
+      {"*/5 0-22 * * *"},
+      {"0-50/5 * * * *"},
+      {"@daily", "@every 24h"},
+      {"@once-per 24h", "@once-per 1d"},
+      {"0 0 29 2 *", "0 0 29 feb *"}};
+  std::vector<std::pair<std::size_t, job_schedule>> all;
+  for (std::size_t row = 0; row < rows.size(); ++row) {
+    for (const char* text : rows[row]) all.emplace_back(row, job_schedule::parse(text, "UTC").value());
+  }
+  for (const auto now : {utc_time(2027, 1, 8, 12, 1), utc_time(2027, 3, 31, 23, 57)}) {
+    for (auto one = all.begin(); one != all.end(); ++one) {
+      for (auto other = all.begin(); other != one; ++other) {
+        EXPECT_EQ(recipes::have_same_firings(one->second, other->second, now), one->first == other->first)
+            << one->second.text() << " and " << other->second.text();
+      }
+    }
+  }
+}
+
+TEST(job_firings, are_awaited_only_if_they_are_imminent) {
+  const auto wait = [](const char* text, std::chrono::milliseconds before) {
+    return recipes::early_start_wait(job_schedule::parse(text, "UTC").value(), utc_time(2027, 3, 1) - before);
+  };
+  EXPECT_EQ(wait("@daily", 30s), 30s);
+  EXPECT_EQ(wait("@daily", 31s), 0s);
+  EXPECT_EQ(wait("@daily", 0s), 0s);
+  EXPECT_EQ(wait("* * * * *", 500ms), 500ms);
+  EXPECT_EQ(wait("* * * * *", 700ms), 0s);
+  EXPECT_EQ(wait("@once-per 24h", 2s), 0s);
+}
+
 TEST(job_period, is_counted_from_the_epoch_and_survives_its_text) {
-  const auto schedule = job_schedule::parse(job_schedule::parse("@every 1d").value().text()).value();
+  const auto schedule = job_schedule::parse(job_schedule::parse("@every 1d", "UTC").value().text(), "UTC").value();
   EXPECT_EQ(schedule.latest_at(utc_time(2024, 5, 5, 9)), utc_time(2024, 5, 5));
   EXPECT_EQ(schedule.next_after(utc_time(2024, 5, 5)), utc_time(2024, 5, 6));
   EXPECT_EQ(schedule.next_after(job_time::max()), std::nullopt);

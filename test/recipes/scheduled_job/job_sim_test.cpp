@@ -90,10 +90,34 @@ TEST_F(reporting_job, reports_dropped_firings_once) {
   EXPECT_THAT(said->all, ::testing::ElementsAre(::testing::HasSubstr("the firings from ")));
 }
 
-TEST_F(reporting_job, reports_a_firing_without_attempts_left_once) {
+TEST_F(reporting_job, reports_a_firing_without_attempts_left_as_the_error_of_each_call) {
   run_with(1);
-  for (int call = 0; call < 2; ++call) EXPECT_FALSE(started().valid());
-  EXPECT_THAT(said->all, ::testing::ElementsAre(::testing::HasSubstr("was given up")));
+  for (int call = 0; call < 2; ++call) EXPECT_THAT(start_due().error().detail(), ::testing::HasSubstr("was given up"));
+  EXPECT_THAT(said->all, ::testing::IsEmpty());
+}
+
+TEST_F(steered_job, a_call_waits_for_a_short_retry_delay_without_the_lock) {
+  options.max_attempts = 2;
+  auto first = started();
+  job_run second;
+  scheduled_job(zk, options).async_start_due([&](auto got) { second = std::move(got).value().value_or(job_run()); });
+  world.run_for(1s);
+  ASSERT_TRUE(finish(first, 1).has_value());
+  world.run_for(9s);
+  EXPECT_FALSE(second.valid());
+  EXPECT_EQ(world.find(options.path).value().stat.num_children, 0);
+  world.run_for(2s);
+  EXPECT_EQ(std::pair(second.scheduled(), second.attempt()), std::pair(first.scheduled(), 2));
+}
+
+TEST_F(steered_job, a_call_that_starts_early_waits_for_its_firing_and_can_be_stopped) {
+  const auto firing = options.schedule.next_after(world.wall_time()).value_or(job_time());
+  world.run_for(firing - world.wall_time() - 3s);
+  const auto hurried = wait_for<std::optional<job_run>>(
+      world, [&](auto done) { scheduled_job(zk, options).async_start_due(std::move(done), {.timeout = 1s}); });
+  EXPECT_EQ(hurried.error().code(), errc::timed_out);
+  EXPECT_FALSE(world.find(options.path));
+  EXPECT_EQ(started().scheduled(), firing);
 }
 
 TEST_F(reporting_job, reports_the_open_firing_that_a_resume_gives_up) {
@@ -235,7 +259,7 @@ TEST_F(simulated_job, an_attempt_that_is_given_back_does_not_count) {
   EXPECT_TRUE(history().at(0).given_back);
   EXPECT_EQ(give_back(2s), 1);
   EXPECT_EQ(give_back(2s), 2) << "a run that exceeds its limit counts";
-  EXPECT_FALSE(started().valid());
+  EXPECT_EQ(start_due().error().code(), errc::invalid_state);
 }
 
 TEST_F(simulated_job, a_cancelled_start_costs_no_attempt) {

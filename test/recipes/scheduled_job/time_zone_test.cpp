@@ -174,6 +174,28 @@ TEST_F(zone_files, give_the_hosts_zone_only_if_name_and_rules_agree) {
   }
 }
 
+TEST_F(zone_files, that_a_cron_may_obey_have_to_give_the_same_firings) {
+  fs::create_symlink(database / "Europe/Berlin", folder / "localtime");
+  const auto problem = [this](const char* expression, const char* tz, const char* cron_tz) {
+    tz != nullptr ? setenv("TZ", tz, 1) : unsetenv("TZ");
+    setenv("CRON_TZ", cron_tz, 1);
+    const auto schedule = job_schedule::cron(expression, host_time_zone(folder).value()).value();
+    const auto checked = check_zones_of_cron(schedule, utc_time(2027, 1, 1), folder);
+    unsetenv("CRON_TZ");
+    return checked ? std::string() : checked.error().detail();
+  };
+  EXPECT_EQ(problem("@daily", nullptr, ""), "");
+  EXPECT_EQ(problem("@daily", "Europe/Paris", "Europe/Rome"), "");
+  EXPECT_EQ(problem("@hourly", "Asia/Tokyo", "UTC"), "");
+  EXPECT_THAT(problem("@daily", "Africa/Lagos", ""), HasSubstr("TZ is Africa/Lagos, but the system's time zone is Eu"));
+  EXPECT_THAT(problem("@daily", nullptr, "UTC"), HasSubstr("is Europe/Berlin, but CRON_TZ is UTC"));
+  EXPECT_THAT(problem("@daily", "UTC", "UTC"), HasSubstr("add --time-zone"));
+  EXPECT_THAT(problem("@daily", nullptr, "Mars/Base"), HasSubstr("CRON_TZ is Mars/Base"));
+  fs::remove(folder / "localtime");
+  fs::copy_file(database / "Asia/Tokyo", folder / "localtime");
+  EXPECT_THAT(problem("@daily", "UTC", ""), HasSubstr("whose name is unknown"));
+}
+
 TEST_F(zone_files, are_never_ignored) {
   const auto text = [](const char* schedule, const char* zone) {
     const auto parsed = parse_local_schedule(schedule, zone);

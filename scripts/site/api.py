@@ -89,6 +89,16 @@ class Reference:
             if "::" in short or "_" in short:
                 self.urls.setdefault(short, name.url)
 
+    def url_in_header(self, header: str, text: str) -> str | None:
+        """Returns the target of a link to a header: the name in the link's text, or else the header's main class, or else its page."""
+        names = [name for name in self.names if name.header == header and (name.brief or name.details)]
+        stem = Path(header).stem
+        named = [name for name in names if f"::{name.name}".endswith("::" + text.removesuffix("()"))]
+        main_class = [name for name in names if name.kind in CLASSES and name.name.endswith(f"::{stem}") and ".hpp" not in text]
+        # A class has a shorter name than its constructor.
+        found = sorted(named, key=lambda name: len(name.name)) or main_class or [name for name in names if name.kind == "file"]
+        return found[0].url if found else None
+
     def undocumented(self) -> list[str]:
         return [f"include/{name.header}:{name.line}: {name.kind} {name.name} is not documented"
                 for name in self.names if name.needs_comment and not (name.brief or name.details)]

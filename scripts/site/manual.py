@@ -16,11 +16,14 @@ from pygments.formatters import HtmlFormatter
 from pygments.lexers import get_lexer_by_name
 from pygments.util import ClassNotFound
 
+import api
 import navigation
 
 IMAGES = (".svg", ".png", ".jpg")
 PAGE_NAME = re.compile(r"(?<![\w/])(?:docs|recipes)/[\w/-]+\.md\b")
 MEASURED_RANGE = re.compile(r"(?<=\d )(\[[\d.,/]+–[\d.,/]+\])(?=</td>)")  # in a cell such as 12 [11–15]
+CONTENTS_FROM_SECTIONS = 4  # A page with this many sections gets a table of contents.
+PROSE_FROM_CHARACTERS = 50  # A table with a cell of this length has no room for its columns on a phone.
 
 
 def highlighted(code: str, language: str, _attributes: str = "") -> str:
@@ -48,6 +51,7 @@ class Section:
     heading: str
     anchor: str
     text: str = ""
+    level: int = 0  # 2 for a `##` heading
 
 
 @dataclass
@@ -56,7 +60,6 @@ class Page:
     tokens: list[Token]
     title: str = ""
     sections: list[Section] = field(default_factory=list)
-    weight: float = 1.0
 
     @property
     def name(self) -> str:
@@ -66,18 +69,48 @@ class Page:
     def url(self) -> str:
         return f"{self.name}.html"
 
+    def table_of_contents(self) -> str:
+        """Returns links to the sections, or nothing for a short page and for the start page."""
+        items = [f'<li><a href="#{section.anchor}">{escape(section.heading)}</a></li>' for section in self.sections if section.level == 2]
+        if len(items) < CONTENTS_FROM_SECTIONS or self.name == "index":
+            return ""
+        return f'<nav class="page-contents" aria-label="On this page"><b>On this page</b><ul>{"".join(items)}</ul></nav>'
+
 
 @dataclass
 class Group:
     title: str
-    pages: list[Page]
+    pages: list[Page] = field(default_factory=list)
+    groups: list["Group"] = field(default_factory=list)
+    parent: str = ""  # the title of the group that contains this one
 
     @property
     def name(self) -> str:
-        return f"contents_{identifier(self.title)}"
+        return f"contents_{identifier(f'{self.parent} {self.title}'.strip())}"
+
+    def with_nested(self) -> list["Group"]:
+        return [self, *self.groups]
 
     def contents(self) -> str:
-        return "<ul>" + "".join(f'<li><a href="{page.url}">{escape(page.title)}</a></li>' for page in self.pages) + "</ul>"
+        items = "".join(f'<li><a href="{page.url}">{escape(page.title)}</a></li>' for page in self.pages)
+        return f"<ul>{items}</ul>" + "".join(f"<h3>{escape(group.title)}</h3>{group.contents()}" for group in self.groups)
+
+
+def label_cells(tokens: list[Token]) -> None:
+    """Gives each cell of a table of prose its column's title, so that a phone can show a row's cells one below the other."""
+    for index, token in enumerate(tokens):
+        if token.type == "table_open":
+            table = token
+            titles: list[str] = []
+        elif token.type == "tr_open":
+            column = 0
+        elif token.type == "th_open":
+            titles.append(plain_text(tokens[index + 1]))
+        elif token.type == "td_open":
+            token.attrSet("data-title", titles[column])
+            column += 1
+            if column > 1 and len(plain_text(tokens[index + 1])) >= PROSE_FROM_CHARACTERS:
+                table.attrSet("class", "prose")
 
 
 def read_page(root: Path, path: str) -> Page:
@@ -106,7 +139,7 @@ def read_page(root: Path, path: str) -> Page:
                 page.title = heading
                 token.attrSet("class", "title-anchor")
             else:
-                page.sections.append(Section(heading, anchor))
+                page.sections.append(Section(heading, anchor, level=int(token.tag[1])))
         elif path == navigation.GLOSSARY and token.type == "inline" and page.tokens[index - 2].type == "tr_open":
             if page.tokens[index - 1].type == "td_open":  # Each term is a search result of its own.
                 page.sections.append(Section(plain_text(token), page.sections[-1].anchor))
@@ -115,7 +148,15 @@ def read_page(root: Path, path: str) -> Page:
         elif index > 0 and page.tokens[index - 1].type != "heading_open" and (words := plain_text(token)):
             page.sections[-1].text += words + " "
     page.title = page.title or path
+    label_cells(page.tokens)
     return page
+
+
+def take_groups(patterns_by_title: list[tuple[str, list[str]]], left: dict[str, Page]) -> list[Group]:
+    """Moves the pages that match the patterns out of `left`, and returns the groups that are not empty."""
+    groups = [Group(title, [left.pop(url) for pattern in patterns for url in list(left) if fnmatchcase(left[url].path, pattern)])
+              for title, patterns in patterns_by_title]
+    return [group for group in groups if group.pages]
 
 
 class Manual:
@@ -128,9 +169,14 @@ class Manual:
             for file in sorted(root.glob(pattern)):
                 self.add(file.relative_to(root).as_posix())
         self.start = self.pages["README.md"]
-        for page in list(self.pages.values()):
-            self.resolve_links(page)
-        self.groups = self.sort_pages()
+        resolved = 0
+        while resolved < len(self.pages):  # A link can add a page.
+            self.resolve_links(list(self.pages.values())[resolved])
+            resolved += 1
+        left = {page.url: page for page in self.pages.values() if page is not self.start}
+        self.contributor_groups = take_groups(navigation.CONTRIBUTOR_GROUPS, left)
+        self.groups = self.groups_of_index(left) + take_groups(navigation.USER_GROUPS, left)
+        self.contributor_groups += take_groups([(navigation.OTHER_FILES, ["*"])], left)
 
     def add(self, path: str) -> Page:
         if path not in self.pages:
@@ -141,7 +187,10 @@ class Manual:
         return self.pages[path]
 
     def resolve_links(self, page: Page) -> None:
-        """Turns links to files of the repository into links within the site. A linked file becomes a page if it is not one."""
+        """Turns links to files of the repository into links within the site. A linked file becomes a page if it is not one.
+
+        A link to a public header is only marked, because its target in the API reference is not known before Doxygen has run.
+        """
         for token in (child for block in page.tokens for child in block.children or []):
             attribute = {"link_open": "href", "image": "src"}.get(token.type)
             if attribute is None:
@@ -154,38 +203,49 @@ class Manual:
                 self.problems.append(f"{page.path}: broken link: {link.path} is not a file of the project")
                 token.attrSet(attribute, "#")
                 continue
+            if fnmatchcase(path, "include/*.hpp"):
+                token.meta["header"] = path.removeprefix("include/")
+                continue
             if path.endswith(IMAGES):
                 self.images.add(path)
                 url = path
             elif path == "examples":
-                url = f"{Group('Examples', []).name}.html"
+                url = f"{Group('Examples').name}.html"
             else:
                 url = self.add(path).url
             token.attrSet(attribute, f"{url}#{link.fragment}" if link.fragment else url)
 
-    def sort_pages(self) -> list[Group]:
-        left = {path: page for path, page in self.pages.items() if page is not self.start}
-        groups = []
-        for title, weight, patterns in navigation.PAGE_GROUPS:
-            groups.append(Group(title, []))
-            for pattern in patterns:
-                if "*" not in pattern and pattern not in left:
-                    self.problems.append(f"scripts/site/navigation.py: {pattern} does not exist, or is listed twice")
-                for path in [path for path in left if fnmatchcase(path, pattern)]:
-                    left[path].weight = weight
-                    groups[-1].pages.append(left.pop(path))
-        return [group for group in [*groups, Group(navigation.UNSORTED, list(left.values()))] if group.pages]
+    def groups_of_index(self, left: dict[str, Page]) -> list[Group]:
+        """Moves the pages that the index lists out of `left`, and returns them in the index's groups."""
+        groups: list[Group] = []
+        tokens = self.pages[navigation.INDEX].tokens
+        for before, token in zip(tokens, tokens[1:]):
+            if before.type == "heading_open" and before.tag == "h2":
+                groups.append(Group(plain_text(token)))
+            elif before.type == "heading_open" and before.tag == "h3" and groups:
+                groups[-1].groups.append(Group(plain_text(token), parent=groups[-1].title))
+            elif token.type == "inline" and token.level > 1 and groups:  # in a list or a table
+                urls = [str(child.attrs["href"]) for child in token.children or [] if child.type == "link_open"]
+                groups[-1].with_nested()[-1].pages += [left.pop(url) for url in urls if url in left]
+        return [group for group in groups if group.pages or group.groups]
 
-    def render(self, page: Page, api_urls: dict[str, str]) -> str:
-        """Returns the page's HTML, in which code that names a part of the API links to its reference."""
+    def render(self, page: Page, reference: api.Reference) -> str:
+        """Returns the page's HTML, in which links to public headers, and code that names a part of the API, lead to the reference."""
         for block in page.tokens:
             in_link = False
-            for token in block.children or []:
+            children = block.children or []
+            for index, token in enumerate(children):
+                if header := token.meta.get("header"):
+                    url = reference.url_in_header(header, children[index + 1].content)
+                    if url is None:
+                        self.problems.append(f"{page.path}: broken link: the API reference has no page for {header}")
+                    token.attrSet("href", url or "#")
                 in_link = token.type == "link_open" or (in_link and token.type != "link_close")
-                url = api_urls.get(token.content.removesuffix("()")) if token.type == "code_inline" and not in_link else None
+                url = reference.urls.get(token.content.removesuffix("()")) if token.type == "code_inline" and not in_link else None
                 if url:
                     token.type, token.content = "html_inline", f'<a href="{url}"><code>{escape(token.content)}</code></a>'
         html = MARKDOWN.renderer.render(page.tokens, MARKDOWN.options, {})
+        html = html.replace("<h2 ", page.table_of_contents() + "<h2 ", 1)
         return MEASURED_RANGE.sub(r'<span class="range">\1</span>', html)
 
     def link_page_names(self, html: str, where: str) -> str:

@@ -1,34 +1,30 @@
 """Which pages and headers the site has, and in which groups they appear."""
 
-import re
-from pathlib import Path
-
-# Every Markdown file that matches one of these patterns becomes a page.
+# Every Markdown file that matches one of these patterns becomes a page, and so does every file to which a page links.
 MARKDOWN = ["*.md", *(f"{directory}/**/*.md" for directory in ["docs", "recipes", "compose", "scripts", "src", "test", "bench"])]
 GLOSSARY = "docs/reference/glossary.md"
 
+# The headings of this page are the groups of the sidebar, and the links in its lists are their pages. A `###` heading is a nested group.
+INDEX = "docs/README.md"
 
-def docs(directory: str) -> list[str]:
-    """Returns the pages in a directory of the manual, in the order of its index."""
-    index = (Path(__file__).resolve().parents[2] / "docs/README.md").read_text("utf-8")
-    return [f"docs/{page}" for page in re.findall(rf"\]\(({directory}/[\w-]+\.md)\)", index)]
-
-
-# (title, weight in search results, patterns). A page belongs to the first pattern that matches it, and `*` also matches `/`.
-# A page that matches no pattern appears under UNSORTED, so a new page is never missing from the navigation.
-PAGE_GROUPS = [
-    ("Getting started", 1.0, docs("getting_started")),
-    ("The client", 1.3, docs("client")),
-    ("The recipes", 1.0, docs("recipes")),
-    ("The tool", 0.9, docs("tool")),
-    ("Operating", 1.2, [*docs("operating"), "compose/README.md"]),
-    ("Reference", 1.0, docs("reference")),
-    ("Examples", 0.3, ["examples/*"]),
-    ("Recipe protocols", 0.5, ["recipes/*"]),
-    ("Design", 0.5, ["docs/design/README.md", "docs/design/*"]),
-    ("The project", 0.3, ["docs/README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "LICENSE", "scripts/*", "src/*", "test/*", "bench/*"]),
+# (title, patterns) for the other pages. A page belongs to the first pattern that matches it, and `*` also matches `/`.
+# The groups for contributors are neither in the sidebar nor in the search. One page, CONTRIBUTORS, lists them, even if the index does too.
+CONTRIBUTORS = "For contributors"
+CONTRIBUTOR_GROUPS = [
+    ("Working on the project", ["CONTRIBUTING.md", "scripts/*.md", "src/*.md", "bench/*.md"]),
+    ("Design", ["docs/design/README.md", "docs/design/*"]),
+    ("Recipe protocols", ["recipes/*.md"]),
+    ("Tests", ["test/*.md"]),
 ]
-UNSORTED = "More topics"
+USER_GROUPS = [
+    ("Examples", ["examples/*"]),
+    ("The project", [INDEX, "CHANGELOG.md", "SECURITY.md", "LICENSE", "compose/*.md", "packaging/*.md"]),
+    ("More topics", ["docs/*.md"]),  # A new page is never missing from the sidebar.
+]
+OTHER_FILES = "Other files"  # This last group for contributors takes the remaining pages.
+
+# The weight in search results of the users' pages. The first pattern that matches applies, and the search leaves out all other pages.
+SEARCH_WEIGHTS = {"docs/client/*": 1.3, "docs/operating/*": 1.2, "docs/tool/*": 0.9, INDEX: 0.3, "docs/*": 1.0, "README.md": 1.0, "*.md": 0.3}
 
 # (title, introduction, patterns below include/zkrecipes). A header belongs to the longest pattern that matches it.
 HEADER_GROUPS = [

@@ -1,8 +1,10 @@
-// The site's full-text search. It needs lunr.js and search-data.js, and indexes the entries when the search page loads.
+// The site's full-text search. It needs the stemmer of lunr.js, and the entries and the index that search_data.py writes.
 "use strict";
 
 const MOST_RESULTS = 40;
 const MOST_RESULTS_PER_PAGE = 3;
+// A query need not match these words, unless it has no others.
+const STOP_WORDS = new Set("a an are can do does how i is my of the to what".split(" "));
 
 function wordsOf(text) {
   return text.toLowerCase().match(/\w+/g) || [];
@@ -17,38 +19,38 @@ function termsOf(text) {
   return wordsOf(text).flatMap((word) => (word.includes("_") ? [word, ...word.split("_").filter(Boolean)] : [word]));
 }
 
-function buildIndex(entries) {
-  return lunr(function () {
-    this.pipeline.reset();  // The default pipeline drops words such as "get" and "on", which are names in the API.
-    this.pipeline.add(lunr.stemmer);
-    this.b(0.3);  // A short section, such as a heading with one line, must not win merely because it is short.
-    this.field("heading", { boost: 4 });
-    this.field("page", { boost: 2 });
-    this.field("name", { boost: 3 });
-    this.field("text");
-    entries.forEach((entry, id) => {
-      const [heading, page, name, text] = [entry.heading, entry.page, entry.name, entry.text].map(termsOf);
-      this.add({ id, heading, page, name, text }, { boost: entry.weight });
-    });
-  });
+// Maps the number of each entry that has a form of the word to its score. A rare word scores higher.
+function scoresOf(index, entries, word, asPrefix) {
+  const stem = stemOf(word);
+  const scores = new Map();
+  for (const [term, scoresOfTerm] of index) {
+    if (term[0] !== word[0]) continue;  // Stemming keeps the first letter, and is slow.
+    if (asPrefix ? !term.startsWith(stem) && !stemOf(term).startsWith(stem) : stemOf(term) !== stem) continue;
+    for (const [number, score] of Object.entries(scoresOfTerm)) scores.set(number, Math.max(score, scores.get(number) || 0));
+  }
+  const rarity = Math.log(1 + (entries.length - scores.size + 0.5) / (scores.size + 0.5));
+  return new Map([...scores].map(([number, score]) => [number, score * rarity]));
+}
+
+function entriesWithAll(index, entries, words, asPrefix) {
+  const all = words.map((word) => scoresOf(index, entries, word, asPrefix));
+  return [...all[0].keys()].filter((number) => all.every((scores) => scores.has(number)))
+      .map((number) => ({ entry: entries[number], score: all.reduce((sum, scores) => sum + scores.get(number), 0) }));
 }
 
 // Returns the entries that contain all words of the query, best first. If there are none, the words may also be prefixes.
 function search(index, entries, query) {
   const words = wordsOf(query);
   if (words.length === 0) return [];
-  const presence = lunr.Query.presence.REQUIRED;
-  let found = index.query((all) => all.term(words, { presence }));
-  if (found.length === 0) {
-    const wildcard = lunr.Query.wildcard.TRAILING;
-    found = index.query((all) => all.term(words.map(stemOf), { presence, wildcard, usePipeline: false }));
-  }
+  const telling = words.filter((word) => !STOP_WORDS.has(word));
+  const required = telling.length > 0 ? telling : words;
+  let found = entriesWithAll(index, entries, required, false);
+  if (found.length === 0) found = entriesWithAll(index, entries, required, true);
 
   const phrase = ` ${words.map(stemOf).join(" ")} `;
   const hasPhrase = (text) => words.length > 1 && ` ${wordsOf(text).map(stemOf).join(" ")} `.includes(phrase);
   const wanted = query.trim().replace(/\(\)$/, "");
-  const ranked = found.map(({ ref, score }) => {
-    const entry = entries[ref];
+  const ranked = found.map(({ entry, score }) => {
     if (hasPhrase(entry.heading)) score *= 2;
     if (hasPhrase(entry.text)) score *= 1.5;
     if (!entry.heading && entry.page.toLowerCase() === wanted.toLowerCase()) score *= 3;
@@ -78,7 +80,7 @@ function element(tag, properties, ...children) {
 
 // Returns the words around the first match in the text, with the matches highlighted.
 function excerpt(text, query) {
-  const stems = new Set(wordsOf(query).map(stemOf));
+  const stems = new Set(wordsOf(query).filter((word) => !STOP_WORDS.has(word)).map(stemOf));
   const matches = (word) => termsOf(word).some((term) => stems.has(stemOf(term)));
   const words = text.split(" ");
   const from = Math.max(0, words.findIndex(matches) - 10);
@@ -96,7 +98,7 @@ function showResults() {
     box.focus();
     return;
   }
-  const found = search(buildIndex(SEARCH_ENTRIES), SEARCH_ENTRIES, query);
+  const found = search(SEARCH_INDEX, SEARCH_ENTRIES, query);
   const count = found.length > MOST_RESULTS ? `The best ${MOST_RESULTS} of ${found.length}` : found.length || "No";
   results.append(element("p", {}, `${count} result${found.length === 1 ? "" : "s"} for “${query}”.`));
   for (const entry of found.slice(0, MOST_RESULTS)) {

@@ -20,14 +20,28 @@ const [site, ...queries] = process.argv.slice(1);
 const context = require("vm").createContext({queries});
 const run = (code) => require("vm").runInContext(code, context);
 for (const file of ["lunr.js", "search-data.js", "search.js"]) run(require("fs").readFileSync(`${site}/${file}`, "utf8"));
-console.log(run(`const index = buildIndex(SEARCH_ENTRIES);
-                 JSON.stringify(queries.map((query) => search(index, SEARCH_ENTRIES, query).map((entry) => entry.url)))`));
+run("lunr.Builder = lunr.Index = undefined");  // A search must not build an index.
+console.log(run(`JSON.stringify(queries.map((query) => search(SEARCH_INDEX, SEARCH_ENTRIES, query).map((entry) => entry.url)))`));
 """
 
 
 def search(site, *queries):
     printed = subprocess.run(["node", "-e", SEARCH, site, *queries], capture_output=True, text=True, check=True).stdout
     return dict(zip(queries, json.loads(printed)))
+
+
+def sidebar(site):
+    """Returns the pages of the sidebar. Doxygen writes the children of each group into a script with the group's name."""
+    scripts = [Path(site) / "navtreedata.js", *Path(site).glob("contents_*.js"), *Path(site).glob("contributors*.js")]
+    return {url for file in scripts for url in re.findall(r'\[ "(?:[^"\\]|\\.)*", "([^"#]+)"', file.read_text("utf-8"))}
+
+
+def url_of(file):
+    return re.sub(r"[^a-z0-9]+", "_", str(file.relative_to(ROOT)).removesuffix(".md").lower()) + ".html"
+
+
+USER_PAGES = {url_of(file) for file in ROOT.glob("docs/**/*.md") if file.parent.name != "design"}
+CONTRIBUTOR_PAGES = {url_of(file) for directory in ["docs/design", "recipes", "src", "test"] for file in ROOT.glob(f"{directory}/**/*.md")}
 
 
 class search_test(unittest.TestCase):
@@ -44,6 +58,8 @@ class search_test(unittest.TestCase):
             "thread-safe": ["docs_client_client"],
             "session expired": ["docs_client_sessions"],
             "mutex": ["docs_recipes_mutex"],
+            "read-write lock": ["docs_recipes_shared_mutex"],
+            "how do I use the semaphores": ["docs_recipes_semaphore"],
             "kerb": ["docs_client_security"],
             "mutex::try_acquire()": ["classzkr_1_1mutex"],
         }
@@ -58,14 +74,32 @@ class search_test(unittest.TestCase):
         self.assertEqual(list(search(self.site, "xyzzyplugh", "", "*:^~+").values()), [[], [], []])
 
 
+class audience_test(unittest.TestCase):
+    def test_the_sidebar_and_the_search_have_the_manual_but_no_protocols_test_notes_or_sources(self):
+        site = Path(search_test.site)
+        searched = set(re.findall(r'"url": "([^"#]+)', (site / "search-data.js").read_text("utf-8")))
+        for name, urls in {"sidebar": sidebar(site), "search": searched}.items():
+            with self.subTest(name):
+                self.assertEqual(USER_PAGES - urls, set())
+                self.assertEqual([url for url in urls if url in CONTRIBUTOR_PAGES or url.startswith(("include_", "recipes_", "src_", "test_"))], [])
+
+    def test_one_page_lists_the_pages_for_contributors(self):
+        site = Path(search_test.site)
+        self.assertIn("contributors.html", sidebar(site))
+        self.assertEqual(CONTRIBUTOR_PAGES - set(re.findall(r'href="([^"]+)"', (site / "contributors.html").read_text("utf-8"))), set())
+        self.assertIn("<title>Contributing - zkrecipes</title>", (site / "contributing.html").read_text("utf-8"))
+
+    def test_no_page_lists_a_public_header(self):
+        self.assertEqual(list(Path(search_test.site).glob("include_*_hpp.html")), [])
+
+
 class phone_test(unittest.TestCase):
     """A narrow screen has no sidebar."""
 
     def test_every_page_links_to_contents_that_list_the_whole_manual(self):
         pages = {file.name: file.read_text("utf-8") for file in Path(search_test.site).glob("*.html")}
         self.assertEqual([name for name, text in pages.items() if 'href="contents.html"' not in text], [])
-        self.assertEqual([name for name in pages if name.startswith(("docs_", "recipes_", "examples_"))
-                          and 'class="manual"' in pages[name] and f'href="{name}"' not in pages["contents.html"]], [])
+        self.assertEqual([url for url in [*USER_PAGES, "contributors.html"] if f'href="{url}"' not in pages["contents.html"]], [])
 
 
 class release_test(unittest.TestCase):
@@ -125,7 +159,7 @@ void internal_function();
 
     def test_each_broken_link_fails_the_build(self):
         status, problems, _ = self.build({
-            "docs/added.md": "# Added\n\n[a](no_page.md) [b](client/errors.md#no-heading) [c](#no-section) ![d](pictures/no_image.svg)\n",
+            "docs/added.md": "# Added\n\n[a](no_page.md) [b](README.md#no-heading) [c](#no-section) ![d](pictures/no_image.svg)\n",
             "include/zkrecipes/added.hpp": "/// @file\n/// See docs/no_topic.md and @ref no_symbol.\n"})
         self.assertEqual(status, 1)
         missing = ["no_page.md", "#no-heading", "#no-section", "no_image.svg", "docs/no_topic.md", "no_symbol"]
@@ -133,8 +167,10 @@ void internal_function();
             self.assertTrue([line for line in problems if name in line], f"{name} is not in {problems}")
         self.assertEqual([line for line in problems if not any(name in line for name in missing)], [])
 
-    def test_a_new_page_is_in_the_navigation_and_the_search_and_has_github_anchors(self):
-        status, problems, site = self.build({"docs/added.md": """# A page about `<b>`, @see & 100%
+    def test_new_pages_get_navigation_search_anchors_contents_and_links_to_the_reference(self):
+        """One test covers all of these, because each build of the site is slow."""
+        index = (ROOT / "docs/README.md").read_text("utf-8") + "\n## Animals\n\n### Marsupials\n\n- [Long](long.md)\n"
+        status, problems, site = self.build({"docs/README.md": index, "docs/added.md": """# A page about `<b>`, @see & 100%
 
 [first](#whats-zkr---json-for) [second](#whats-zkr---json-for-1) [source](../cmake/install.cmake) [directory](../packaging)
 
@@ -143,12 +179,53 @@ void internal_function();
 ## What's `zkr --json` for?
 
 Only the body mentions quokkas.
+""", "docs/design/added.md": "# A note\n\nIt also mentions quokkas.\n", "docs/long.md": """# Long
+
+## Links
+
+- [`mutex`](../include/zkrecipes/recipes/mutex.hpp)
+- [`zkr::mutex_options`](../include/zkrecipes/recipes/mutex.hpp)
+- [`session_timeout`](../include/zkrecipes/client_options.hpp)
+- [API reference](../include/zkrecipes/recipes/mutex.hpp)
+- [`mutex.hpp`](../include/zkrecipes/recipes/mutex.hpp)
+
+## Figures
+
+| name | value |
+|---|---|
+| a | 1 |
+
+## Prose
+
+| name | meaning |
+|---|---|
+| a | This sentence is too long for a column on the screen of a phone. |
+
+### Detail
+
+## Limits
 """})
         self.assertEqual((status, problems), (0, []))
-        self.assertIn('"docs_added.html"', "".join(file.read_text("utf-8") for file in site.glob("*.js")
-                                                   if file.name == "navtreedata.js" or file.name.startswith("contents_")))
-        self.assertIn("A page about &lt;b&gt;, @see &amp; 100%", (site / "docs_added.html").read_text("utf-8"))
-        self.assertEqual(search(site, "quokka"), {"quokka": ["docs_added.html#whats-zkr---json-for-1"]})
+        added, long = ((site / name).read_text("utf-8") for name in ["docs_added.html", "docs_long.html"])
+        with self.subTest("navigation"):
+            self.assertIn("docs_added.html", sidebar(site))
+            self.assertIn("A page about &lt;b&gt;, @see &amp; 100%", added)
+            self.assertIn('<h2>Animals</h2><ul></ul><h3>Marsupials</h3><ul><li><a href="docs_long.html">', (site / "contents.html").read_text("utf-8"))
+            self.assertLessEqual({"contents_animals.html", "contents_animals_marsupials.html", "docs_long.html"}, sidebar(site))
+        with self.subTest("search"):
+            self.assertEqual(search(site, "quokka"), {"quokka": ["docs_added.html#whats-zkr---json-for-1"]})
+        with self.subTest("table of contents"):
+            self.assertNotIn("page-contents", added)
+            self.assertEqual(re.findall(r'href="#(\w+)"', long.partition("page-contents")[2].partition("</nav>")[0]),
+                             ["links", "figures", "prose", "limits"])
+        with self.subTest("links to the reference"):
+            links = re.findall(r'<li><a href="([^"]+)"', long.partition('id="links"')[2].partition("</ul>")[0])
+            self.assertEqual([re.sub(r"#\w+", "#member", link) for link in links],
+                             ["classzkr_1_1mutex.html", "structzkr_1_1mutex__options.html", "structzkr_1_1client__options.html#member",
+                              "classzkr_1_1mutex.html", "mutex_8hpp.html"])
+        with self.subTest("tables"):
+            self.assertEqual(re.findall(r"<table[^>]*>", long), ["<table>", '<table class="prose">'])
+            self.assertIn('<td data-title="meaning">This sentence', long)
 
 
 if __name__ == "__main__":

@@ -80,7 +80,7 @@ struct lease_verdict {
 
   void add(duration slack, bool amid_fault);
 };
-/// As a row of the table in test/ensemble/leases.md.
+/// As a row of a Markdown table.
 std::string to_text(const std::string& name, const lease_verdict& of, duration session_timeout);
 
 /// One run: clients that hold, some at each member's gate, and a thread that looks at what they believe.

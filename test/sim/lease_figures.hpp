@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <limits>
 
-// How much of its margin a lease has left when the servers end its session, measured in simulation; the table is in
-// test/ensemble/leases.md. The real client in an ensemble of three under the faults of test/ensemble/chaos_test.cpp, with
+// How much of its margin a lease has left when the servers end its session, measured in simulation; the figures are in
+// docs/design/leases.md. The real client in an ensemble of three under the faults of test/ensemble/chaos_test.cpp, with
 // clocks that go wrong.
 namespace zkr::testing {
 

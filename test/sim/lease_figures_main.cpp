@@ -5,7 +5,7 @@
 
 #include "sim/lease_figures.hpp"
 
-// Prints the table of test/ensemble/leases.md: what is left of the margin, by ticks in T and error of the clocks.
+// Prints the figures for docs/design/leases.md: what is left of the margin, by ticks in T and error of the clocks.
 int main(int argc, char** argv) {
   using namespace zkr::testing;
   CLI::App app{"How long before the end of a session its lease ends, at least, by the clocks' error."};

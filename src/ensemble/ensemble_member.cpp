@@ -68,6 +68,16 @@ bool write_file(const fs::path& file, std::string_view text) {
   return static_cast<bool>(to.flush());
 }
 
+/// Whether the directory `version-2` in `folder` has a file whose name starts with `prefix`, other than `except`.
+bool has_version_2_file(const fs::path& folder, std::string_view prefix, std::string_view except = {}) {
+  std::error_code none;
+  for (fs::directory_iterator one(folder / "version-2", none); !none && one != fs::end(one); one.increment(none)) {
+    const auto name = one->path().filename().string();
+    if (name.starts_with(prefix) && name != except) return true;
+  }
+  return false;
+}
+
 std::string in_brackets(const std::string& address) {
   return address.find(':') == std::string::npos ? address : "[" + address + "]";
 }
@@ -193,6 +203,7 @@ result<ensemble_member> ensemble_member::from(const fs::path& folder, member_con
   if (client.port == 0 && line != nullptr && line->client) client = *line->client;
   one.tls_only_ = client.port == 0;
   if (one.tls_only_) client = {config.value("secureClientPortAddress"), config.port("secureClientPort")};
+  if (client.port == 0 && line != nullptr && line->tls_client) client = *line->tls_client;
   if (client.port == 0 && !one.removed_) {
     return error(errc::invalid_argument, "ensemble", file.string(),
                  "clientPort is missing or invalid, and there is no secureClientPort");
@@ -231,32 +242,18 @@ member_status ensemble_member::status() const {
 
 bool ensemble_member::has_data() const {
   const auto holds = [](const fs::path& folder) {
-    std::error_code none;
-    for (fs::directory_iterator one(folder / "version-2", none); !none && one != fs::end(one); one.increment(none)) {
-      const auto name = one->path().filename().string();
-      if (name.starts_with("log.") || (name.starts_with("snapshot.") && name != "snapshot.0")) return true;
-    }
-    return false;
+    return has_version_2_file(folder, "log.") || has_version_2_file(folder, "snapshot.", "snapshot.0");
   };
   return holds(data_) || (!data_log_.empty() && holds(data_log_));
 }
 
-bool ensemble_member::has_snapshot() const {
-  std::error_code none;
-  for (fs::directory_iterator one(data_ / "version-2", none); !none && one != fs::end(one); one.increment(none)) {
-    if (one->path().filename().string().starts_with("snapshot.")) return true;
-  }
-  return false;
-}
+bool ensemble_member::has_snapshot() const { return has_version_2_file(data_, "snapshot."); }
+
+bool ensemble_member::has_log() const { return has_version_2_file(log_directory(), "log."); }
 
 bool ensemble_member::lacks_data_directory() const {
   std::error_code none;
   return !data_.empty() && !fs::exists(data_ / "myid", none) && !fs::exists(data_ / "version-2", none) && !none;
-}
-
-bool ensemble_member::has_lost_logs() const {
-  std::error_code none;
-  return !data_log_.empty() && has_snapshot() && !fs::exists(data_log_ / "version-2", none) && !none;
 }
 
 result<void> ensemble_member::set_initialize_file(bool exists) const {

@@ -95,8 +95,12 @@ class ensemble_member {
   [[nodiscard]] result<void> set_initialize_file(bool exists) const;
   /// Whether its dataDir is missing, or is an empty mount point.
   [[nodiscard]] bool lacks_data_directory() const;
-  /// Whether it has a snapshot, but its dataLogDir lacks the directory that a server creates before its first snapshot.
-  [[nodiscard]] bool has_lost_logs() const;
+  /// Returns its dataLogDir, or else its dataDir.
+  [[nodiscard]] const std::filesystem::path& log_directory() const noexcept {
+    return data_log_.empty() ? data_ : data_log_;
+  }
+  /// Whether it has any transaction log. A server creates the first one at its first transaction.
+  [[nodiscard]] bool has_log() const;
   /// Whether its data directory or one of its configuration files is missing.
   [[nodiscard]] bool lost() const;
   /// Recreates the configuration files and data/myid, but no data.

@@ -87,7 +87,7 @@ std::optional<member_config> lost_configuration(const fs::path& folder, const me
   const auto own = [&folder](std::size_t which) { return folder / fmt::format("member-{}", which); };
   std::map<int, std::string> changed;
   for (const auto& [key, value, line, separator] : from.settings.list) {
-    if (lost->client && (key == "clientPort" || key == "clientPortAddress")) {
+    if ((lost->client && key.starts_with("clientPort")) || (lost->tls_client && key.starts_with("secureClientPort"))) {
       changed[line] = {};  // The server.N line has the client address.
       continue;
     }
@@ -104,7 +104,7 @@ std::optional<member_config> lost_configuration(const fs::path& folder, const me
   if (const auto title = fmt::format("# Member {} of ", model); text.starts_with(title)) {
     text.replace(0, title.size(), fmt::format("# Member {} of ", number));
   }
-  if (!lost->client && from.port("clientPort") == 0 && from.port("secureClientPort") == 0) {
+  if (!lost->client && !lost->tls_client && from.port("clientPort") == 0 && from.port("secureClientPort") == 0) {
     const auto port = consecutive_port(known, "clientPort", number);
     if (!port) return std::nullopt;
     text += fmt::format("clientPort={}\nclientPortAddress={}\n", *port, lost->quorum.host);

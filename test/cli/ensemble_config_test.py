@@ -64,6 +64,15 @@ class files(local_ensemble):
         self.assertEqual(done.returncode, 1)
         self.assertIn("member-2/zoo.cfg", done.stderr)
 
+    def test_a_tls_port_can_stand_in_the_server_line(self):
+        self.init("--tls")
+        for config in self.folder.glob("member-*/zoo.cfg"):
+            text = re.sub(r"(?m)^secureClientPort.*\n", "", config.read_text())
+            config.write_text(re.sub(r"(?m)^server\.(\d)=.*", lambda line: f"{line[0]};;{self.port + int(line[1]) - 1}", text))
+        self.assertEqual(self.listed(), [1, 2, 3])
+        shutil.rmtree(self.folder / "member-2")
+        self.assertEqual(self.listed(), [1, 2, 3])
+
     def test_moved_or_copied_directory_does_not_start(self):
         self.init()
         for relocate in (shutil.copytree, shutil.move):

@@ -17,7 +17,7 @@ from tool import FACTOR, wait_until
 GUARD = "-Dzookeeper.db.autocreate=false"
 # The tool takes only the usual spellings of a loopback address for its own host.
 OTHER_HOST = "LOCALHOST"
-# Stands in for Java. It records its arguments, and answers srvr with the content of the file `srvr`.
+# Stands in for Java. It records its arguments, and answers srvr with the content of the file `srvr`. A handshake creates a log.
 JAVA = """
 import json, os, pathlib, re, socket, sys
 if sys.argv[-1].endswith(".Version"):
@@ -28,7 +28,8 @@ config.with_name("arguments").write_text(json.dumps(sys.argv))
 server = socket.create_server(("127.0.0.1", int(re.search(r"(?m)^clientPort=(.*)", config.read_text())[1])))
 while True:
     with server.accept()[0] as link:
-        link.recv(4)
+        if link.recv(4).startswith(b"\\0"):
+            (config.parent / "data/version-2/log.1").touch()
         link.sendall((config.parents[1] / "srvr").read_bytes())
 """
 
@@ -99,8 +100,9 @@ class without_java(hosts_test):
     def refuses(self, says, *words):
         """Checks that the start fails, and neither starts a server nor changes a file."""
         before = sorted(self.folder.rglob("*"))
-        self.fails(1, says, "ensemble", "start", "--dir", self.folder, *words)
+        said = self.fails(1, says, "ensemble", "start", "--dir", self.folder, *words)
         self.assertEqual(sorted(self.folder.rglob("*")), before)
+        return said
 
     def markers(self):
         return [file.parent.name for file in self.member.glob("*/initialize")]
@@ -138,17 +140,52 @@ class without_java(hosts_test):
         shutil.rmtree(self.folder / "disk")
         self.refuses("mount its disk")
 
-    def test_a_voter_does_not_start_without_the_disk_of_its_logs(self):
-        self.init()
+    def test_the_only_voter_serves_a_snapshot_without_logs_only_on_request(self):
+        self.init(1)
+        self.answer(srvr("standalone"))
+        self.store(self.member / "data", "snapshot.0")
+        self.refuses(f"no transaction log in {self.member}/data/version-2")
+        self.assertNotIn("warning", self.start_first("--new")[1])
+        self.start_first()  # The session has created a log.
+        self.refuses("start it without --new", "--new")
         self.add_lines(f"dataLogDir={self.member}/logs")
-        self.start_first()
-        (self.member / "data/version-2/snapshot.0").touch()
-        self.start_first()  # It has never been used, so it has no log.
-        (self.member / "logs/version-2").rmdir()
-        self.refuses("mount their disk")
-        self.refuses(f"move {self.member}/data/version-2 away", "--new")
-        (self.member / "data/version-2").rename(self.folder / "away")
-        self.start_first()
+        self.refuses(f"no transaction log in {self.member}/logs/version-2")
+        self.store(self.member / "logs")
+        self.assertNotRegex(self.refuses("give --new"), r"\b(move|delete)\b")
+
+    def test_a_voter_without_logs_needs_other_voters_that_can_elect_a_leader(self):
+        self.init()
+        self.store(self.member / "data", "snapshot.0")
+        self.store(self.folder / "member-2/data", "snapshot.0", "log.1")
+        self.refuses("member 1 has a snapshot, but no transaction log")  # Member 3 is empty.
+        self.store(self.folder / "member-3/data", "snapshot.0")
+        self.refuses("member 1 has a snapshot, but no transaction log")
+        (self.folder / "member-3/data/version-2/log.1").touch()
+        (self.member / "data/version-2/snapshot.5").touch()
+        self.refuses("start it once the other voters have a leader", "--member", "1")
+        self.assertIn("timed out", self.on(self.folder, "start", 3 * FACTOR).stderr)
+        self.assertEqual(sorted(file.parent.name for file in self.folder.glob("*/pid")), ["member-2", "member-3"])
+        self.answer(srvr("follower"))
+        with socket.create_server(("127.0.0.1", self.port + 4)):  # The second server leads.
+            done = self.on(self.folder, "start --member 1", 3 * FACTOR)
+        self.assertTrue((self.member / "pid").exists(), done.stderr)
+
+    def test_a_voter_without_logs_waits_for_a_leader_on_another_host(self):
+        self.keep_only_first()
+        self.store(self.member / "data", "snapshot.5")
+        self.answer(srvr("follower"))
+        with socket.create_server(("127.0.0.1", self.port + 7)):  # The second server is looking for a leader.
+            self.refuses("no transaction log")
+        with socket.create_server(("127.0.0.1", self.port + 4)):
+            self.start_first()
+
+    def test_new_is_accepted_while_one_member_has_no_log(self):
+        self.init()
+        for number in (1, 2, 3):
+            self.store(self.folder / f"member-{number}/data", "snapshot.5", "log.1")
+        self.refuses("start it without --new", "--new")
+        (self.folder / "member-3/data/version-2/log.1").unlink()
+        self.start_first("--new")
 
     def test_an_observer_starts_without_its_logs(self):
         self.init()
@@ -198,7 +235,7 @@ class without_java(hosts_test):
 
     def test_start_waits_for_service_if_a_quorum_can_be_reached(self):
         self.keep_only_first()
-        self.store(self.member / "data", "snapshot.0")
+        self.store(self.member / "data", "snapshot.0", "log.1")
         for port_of_second in self.port + 4, self.port + 7:  # It leads, or it takes part in elections.
             with socket.create_server(("127.0.0.1", port_of_second)):
                 done = self.on(self.folder, "start", 2 * FACTOR)

@@ -265,8 +265,9 @@ void add_ensemble_command(CLI::App& app, command_line& line) {
                               "Start the servers, and wait until they are serving if a quorum can be reached", asked);
   one_member(starting);
   starting->add_flag("--new", asked->is_new,
-                     "Let servers without data vote, for the first start of a new ensemble on several hosts.\n"
-                     "Never give it to a server that replaces another one");
+                     "Let servers without data or without transaction logs vote: for the first start of a new\n"
+                     "ensemble on several hosts, or after restoring a backup that has no logs. Never give it\n"
+                     "to a server that replaces another one");
   for (auto* action : {making, starting}) {
     action
         ->add_option("--zookeeper", asked->installation,

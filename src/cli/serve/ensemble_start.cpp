@@ -24,6 +24,8 @@ using members_list = std::vector<ensemble_member>;
 bool member_runs(const ensemble_member& one) { return one.process().has_value(); }
 bool votes_with_data(const ensemble_member& one) { return one.votes() && one.has_data(); }
 bool runs_with_data(const ensemble_member& one) { return votes_with_data(one) && member_runs(one); }
+/// Apache ZooKeeper would serve the snapshot, without the writes that came after it.
+bool lacks_logs(const ensemble_member& one) { return one.votes() && one.has_snapshot() && !one.has_log(); }
 
 /// `init` writes an absolute dataDir, which a moved or copied directory keeps.
 bool is_relocated(const std::filesystem::path& folder, const std::filesystem::path& data) {
@@ -88,7 +90,10 @@ class starter {
         if (started_.contains(one)) return give_up("a server has exited", answers);
         if (const int tried = try_to_start(*one, answers); tried != exit_status::ok) return tried;
       }
-      if (all_run && are_up(answers)) return print_after_change(report(answers), "the servers are running");
+      if (all_run && are_up(answers)) {
+        create_logs(answers);
+        return print_after_change(report(answers), "the servers are running");
+      }
       if (std::chrono::steady_clock::now() > until_)
         return give_up("timed out waiting for all servers to start serving", answers);
       std::this_thread::sleep_for(std::chrono::milliseconds(100));
@@ -104,21 +109,34 @@ class starter {
   }
   [[nodiscard]] std::size_t majority() const { return members_.front().voters() / 2 + 1; }
 
+  /// Whether the voters have a leader, or can elect one during this start, without those that lack their logs.
+  [[nodiscard]] bool others_can_elect() const {
+    // Empty servers count only in a new ensemble. Otherwise they could elect a leader that lacks the missing logs' writes.
+    const bool is_unused = count(votes_with_data) == 0;
+    const auto here = static_cast<std::size_t>(std::ranges::count_if(members_, [&](const auto& other) {
+      const bool starts =
+          std::ranges::count(meant_, &other) > 0 && !lacks_logs(other) && (other.has_data() || is_unused);
+      return other.votes() && (member_runs(other) || starts);
+    }));
+    return here >= majority() || reaches_quorum(remote_voters(), majority() - here);
+  }
+
   /// Says why the voter must not start, because the ensemble could lose committed writes. Returns "" if it may.
   [[nodiscard]] std::string problem_with_data_of(const ensemble_member& one) const {
     const std::string data = one.config().value("dataDir");
-    if (one.has_lost_logs()) {
-      return fmt::format(
-          "member {} has run before, but its transaction logs in {}/version-2 are missing; mount their disk. If they "
-          "are lost, {}",
-          one.number(), one.config().value("dataLogDir"),
-          one.voters() > 1 ? fmt::format("move {}/version-2 away, so that it copies the other servers' data", data)
-                           : "restore a backup, or create that directory to lose all writes since the last snapshot");
-    }
     // An option that stayed in a start script would let the server vote after the loss of its disk.
-    if (is_new_ && std::ranges::all_of(meant_, [](const auto* any) { return any->has_data(); }))
+    if (is_new_ && count([](const auto& any) { return any.votes() && !(any.has_snapshot() && any.has_log()); }) == 0)
       return fmt::format("member {} has data; start it without --new", one.number());
     if (is_new_) return {};
+    if (lacks_logs(one) && !others_can_elect()) {
+      return fmt::format(
+          "member {} has a snapshot, but no transaction log in {}/version-2, so it may lack committed writes. Mount "
+          "the "
+          "disk of its logs, {}or restore a backup. To serve the snapshot as it is, because you have restored a backup "
+          "without logs or the ensemble has never been used, give --new",
+          one.number(), one.log_directory().string(),
+          one.voters() > 1 ? "start it once the other voters have a leader, " : "");
+    }
     std::error_code none;
     const bool never_ran = exists(one.directory() / "data/initialize", none) && !exists(one.log(), none);
     // A committed write may be on no other disk than those of a quorum.
@@ -150,7 +168,9 @@ class starter {
                     : count(votes_with_data) == 0 ? "; no voter on this host has any data"
                                                   : "; it will copy the data from the other servers");
     }
-    const turn when = turn_of(one, answers);
+    const bool awaits_leader = !is_new_ && lacks_logs(one) && !testing::judge(of_running(answers)).leader &&
+                               !leads_here() && !has_leader(remote_voters());
+    const turn when = awaits_leader ? turn::later : turn_of(one, answers);
     if (when == turn::never) return exit_status::failure;
     if (const auto usable = releases_.check(one, members_); !usable) return complain(usable.error());
     if (const auto stopped = one.stop_stray(std::chrono::seconds(10)); !stopped) return complain(stopped.error());
@@ -218,7 +238,25 @@ class starter {
     std::erase_if(local, [this](const auto& one) {
       return std::ranges::count(remote_voters(), one.id, &detail::published_server::id) > 0;
     });
-    return reaches_quorum(local, local.size() + 1);
+    return has_leader(local);
+  }
+
+  /// Gives each voter a transaction log, so that the next start does not take an unused server for one that has lost its logs.
+  void create_logs(const std::vector<member_status>& answers) const {
+    const auto serving =
+        std::ranges::find_if(answers, [](const member_status& one) { return testing::judge({one}).serving > 0; });
+    const auto needs_log = [](const ensemble_member& one) { return member_runs(one) && lacks_logs(one); };
+    if (serving == answers.end() || count(needs_log) == 0) return;
+    query_.cause_transaction(static_cast<std::size_t>(serving - answers.begin()), std::chrono::seconds(10));
+    // The reply needs only a quorum, so a follower may write its log later.
+    for (int waits = 0; waits < 100 && count(needs_log) > 0; ++waits)
+      std::this_thread::sleep_for(std::chrono::milliseconds(50));
+    for (const auto& one : members_) {
+      if (!needs_log(one)) continue;
+      print_message(
+          "ensemble: warning: member {} is running, but has no transaction log in {}/version-2; check that disk",
+          one.number(), printable(one.log_directory().string()));
+    }
   }
 
   /// The table of the servers on this host, and what is known of the quorum.

@@ -17,9 +17,11 @@ namespace zkr::cli {
 /// can: they might elect one that lacks what others know, and those would throw it away. If there are voters on other
 /// hosts, a member without data does not vote at all; see `ensemble_member::needs_data_to_vote`.
 ///
+/// A voter with a snapshot and no transaction log starts only when the other voters have a leader, from which it copies the data.
+///
 /// @param only  the number of the one that is meant; 0: all.
 /// @param installation  The value of --zookeeper, or empty.
-/// @param is_new  The user says that the ensemble has never held data, so members without data may vote.
+/// @param is_new  The user says that the ensemble is new or restored, so members without data or without logs may vote.
 /// @return      the exit status; standard error says what went wrong.
 int start_ensemble(const std::vector<testing::ensemble_member>& members, const member_query& query, std::size_t only,
                    const std::string& folder, std::chrono::milliseconds timeout, const std::string& installation,

@@ -13,6 +13,7 @@
 #include "cli/common/exit_status.hpp"
 #include "cli/common/identity.hpp"
 #include "cli/common/text.hpp"
+#include "cli/inspect/server_identity.hpp"
 #include "core/ascii.hpp"
 #include "core/descriptor.hpp"
 #include "ensemble/host_lookup.hpp"
@@ -63,21 +64,26 @@ bool accepts_connections(const std::string& host, std::uint16_t port) {
   return false;
 }
 
+/// Connects to all servers at once. Returns how many accept the connection.
+std::size_t count_listening(const std::vector<detail::published_server>& servers, bool on_quorum_port) {
+  std::vector<std::future<bool>> answers;
+  answers.reserve(servers.size());
+  for (const auto& one : servers) {
+    answers.push_back(std::async(std::launch::async, accepts_connections, one.quorum.host,
+                                 on_quorum_port ? one.quorum.port : one.election_port));
+  }
+  std::size_t positive = 0;
+  for (auto& one : answers) positive += one.get() ? 1U : 0U;
+  return positive;
+}
+
 }  // namespace
 
+bool has_leader(const std::vector<detail::published_server>& servers) { return count_listening(servers, true) > 0; }
+
 bool reaches_quorum(const std::vector<detail::published_server>& remote, std::size_t needed) {
-  std::vector<std::future<bool>> leads;
-  std::vector<std::future<bool>> runs;
-  for (const auto& one : remote) {
-    leads.push_back(std::async(std::launch::async, accepts_connections, one.quorum.host, one.quorum.port));
-    runs.push_back(std::async(std::launch::async, accepts_connections, one.quorum.host, one.election_port));
-  }
-  const auto count = [](std::vector<std::future<bool>>& answers) {
-    std::size_t positive = 0;
-    for (auto& one : answers) positive += one.get() ? 1U : 0U;
-    return positive;
-  };
-  return count(leads) > 0 || count(runs) >= needed;
+  auto leads = std::async(std::launch::async, [&remote] { return has_leader(remote); });
+  return count_listening(remote, false) >= needed || leads.get();
 }
 
 std::optional<member_query> member_query::prepare(const std::vector<testing::ensemble_member>& members,
@@ -86,13 +92,14 @@ std::optional<member_query> member_query::prepare(const std::vector<testing::ens
   query.members_ = &members;
   query.timeout_ = timeout;
   for (const auto& one : members) {
+    auto& options = query.tls_.emplace_back();
     if (one.port() == 0) {
       query.targets_.push_back({{}, 0, "its zoo.cfg is missing", fmt::format("member-{}", one.number())});
       continue;
     }
     std::shared_ptr<testing::query_tls> tls;
     if (one.tls_only()) {
-      const auto options = tls_for_member(one.config(), with);
+      options = tls_for_member(one.config(), with);
       if (!options) {
         print_message(
             "ensemble: member {} accepts only TLS, and its zoo.cfg names no PEM files; give --cacert, and --cert if it "
@@ -112,6 +119,15 @@ std::vector<testing::member_status> member_query::ask() const {
   auto statuses = testing::ask_members(targets_, timeout_);
   for (std::size_t i = 0; i < statuses.size(); ++i) statuses[i].votes = statuses[i].votes && (*members_)[i].votes();
   return statuses;
+}
+
+void member_query::cause_transaction(std::size_t index, duration timeout) const {
+  const auto& one = (*members_)[index];
+  connection_settings with;
+  with.tls = tls_[index];
+  auto session = open_probe_session(with, {.name = one.address(), .port = one.port(), .host = one.address()}, timeout);
+  // With localSessionsEnabled, a new session is not a transaction.
+  if (session) (void)session->commit(transaction().check("/", any_version));
 }
 
 }  // namespace zkr::cli

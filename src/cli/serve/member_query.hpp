@@ -20,14 +20,22 @@ class member_query {
   /// Queries all servers at once, and returns their statuses in the order of the members.
   [[nodiscard]] std::vector<testing::member_status> ask() const;
 
+  /// Opens a session on the server with this index in the members, and sends a write barrier. Each server that is serving
+  /// then logs a transaction. Errors do not matter, because a server logs a session before it checks any credentials.
+  void cause_transaction(std::size_t index, duration timeout) const;
+
  private:
   const std::vector<testing::ensemble_member>* members_ = nullptr;
   std::vector<testing::query_target> targets_;
+  std::vector<std::optional<tls_options>> tls_;  ///< By member.
   duration timeout_{};
 };
 
+/// Whether one of these servers listens on its quorum port, as only a leader does.
+[[nodiscard]] bool has_leader(const std::vector<detail::published_server>& servers);
+
 /// Whether a quorum can be reached from this host: one of the `remote` voters leads, or `needed` of them are running.
-/// Their client ports are unknown, so it connects to their other ports. Only a leader listens on its quorum port.
+/// Their client ports are unknown, so it connects to their other ports.
 [[nodiscard]] bool reaches_quorum(const std::vector<detail::published_server>& remote, std::size_t needed);
 
 }  // namespace zkr::cli

@@ -17,7 +17,9 @@ enum class create_mode {
   /// name.
   persistent_sequential,
   ephemeral_sequential,  ///< Like `ephemeral`, but with a sequence number appended to the name.
-  container,             ///< The server deletes the znode some time after its last child is deleted.
+  /// The server deletes the znode some time after its last child is deleted. ZooKeeper 3.10 also deletes a container that
+  /// has never had a child, five minutes after its last write.
+  container,
   /// The server deletes the znode when it has no children and has not been modified for create_options::ttl. The server
   /// needs `extendedTypesEnabled`.
   ttl,

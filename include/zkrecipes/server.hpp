@@ -138,6 +138,9 @@ struct server_options {
   /// Whether the server also deletes old files at startup, once it has loaded its data. If the disk is still full, and
   /// `snapshots_kept` is at most 3, it then keeps fewer snapshots. If it is false, only a new snapshot deletes files.
   bool purge_at_start = false;
+  /// The maximum number of reads in one `multiRead` request (`multiRead.maxOps`), as in Apache ZooKeeper 3.8.8, 3.9.7 and
+  /// later. A larger request fails with `bad_arguments`. With 0, there is no limit.
+  std::size_t max_multi_read_ops = 1000;
 };
 
 /// Describes what the server loaded from its data directory at startup.
@@ -222,8 +225,8 @@ class server {
   ///
   /// Only these options take effect: the connection limits, `handshake_timeout`, the session timeout limits (for new
   /// sessions), `reap_interval`, `max_frame_bytes`, `four_letter_words`, `allow_ttl_nodes`, `allow_reconfig`,
-  /// `enforce_quota`, `super_digest`, `require_sasl`, and `sasl_users_file`, which is read again. All others are
-  /// ignored.
+  /// `enforce_quota`, `max_multi_read_ops`, `super_digest`, `require_sasl`, and `sasl_users_file`, which is read again. All
+  /// others are ignored.
   ///
   /// @par Errors
   /// The errors that start() returns for an invalid option or users file, and `closed`. After an error, nothing has

@@ -47,6 +47,7 @@ void change_reader_machine::forget_listing() {
   removal_refused_ = removing_ = fenced_ = round_is_due_ = false;
   listed_.clear();
   found_.clear();
+  failure_.reset();
   check_later();
 }
 
@@ -214,11 +215,20 @@ void change_reader_machine::on_read(const std::string& name, settled<node> seen)
     if (!last_ || last_->before(one.at)) found_.push_back({one.at, {name, seen->data, one.at.czxid, one.ctime}});
   } else if (seen.is(errc::no_node)) {
     listed_.erase(name);
-  } else {
+  } else if (seen.is(errc::no_auth)) {
     report(seen.error());
     unreadable_ = seen.error();
+  } else {
+    listed_.erase(name);
+    failure_ = seen.error();
   }
-  if (--reading_ == 0) tell_news();
+  if (--reading_ == 0) failure_ ? read_again_later() : tell_news();
+}
+
+/// The other new notifications wait too, because the one whose read has failed may precede them.
+void change_reader_machine::read_again_later() {
+  for (const auto& one : std::exchange(found_, {})) listed_.erase(one.what.name);
+  if (const auto why = std::exchange(failure_, std::nullopt)) refused(*why);
 }
 
 /// All that the last list has shown is read.

@@ -88,6 +88,7 @@ class change_reader_machine final : public settled_machine {
   void forget_lost_history(const stat_t& directory);
   void take_names(const child_list& all);
   void tell_news();
+  void read_again_later();
   [[nodiscard]] bool missed_some();
   void remove_old();
   void refused(const error& why);
@@ -115,6 +116,7 @@ class change_reader_machine final : public settled_machine {
   stat_t listed_stat_;                      // the directory's, by the last list or check
   std::optional<position> last_;            // of what was reported
   std::vector<found> found_;                // what is not reported yet, of the last list
+  std::optional<error> failure_;            // a server's error for a read of that list, other than no_auth
   std::optional<error> unreadable_;         // why a notification of that list could not be read
 };
 

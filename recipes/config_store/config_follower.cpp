@@ -178,6 +178,8 @@ void config_follower::on_loaded(const config_version& which, result<config_conte
   if (still_wanted && !content) {
     if (content.error().code() == errc::no_node && !refused_) return look_again(which);
     if (!refused_) refuse(which, content.error());
+    const auto code = content.error().code();
+    load_has_failed_ = code != errc::no_auth && code != errc::no_node && code != errc::data_inconsistency;
     retry_later(which);
   } else if (content && (still_wanted || load_is_current_) &&
              !(from_servers_ && shown_.same_as(which.czxid, which.entry))) {
@@ -231,6 +233,7 @@ void config_follower::look_again(const config_version& which) {
 void config_follower::refuse(const config_version& which, const error& why) {
   auto text = which.entry.generation == 0 ? std::string() : "generation " + std::to_string(which.entry.generation);
   if (!text.empty() && !why.detail().empty()) text += ": ";
+  load_has_failed_ = false;
   refused_.emplace(why.code(), "config_store", options_.path, text + why.detail());
   report_problem(client_, *refused_);
 }
@@ -289,7 +292,7 @@ void config_follower::publish() {
     next.problem = refused_;
   }
   const bool shows_the_file = next.from == config_view::source::file;
-  if (caught_up_ && !shows_the_file) next.state = freshness::fresh;
+  if (caught_up_ && !shows_the_file && !(refused_ && load_has_failed_)) next.state = freshness::fresh;
 
   const auto code = [](const config_view& of) { return of.problem ? of.problem->code() : errc::ok; };
   const bool same = next.generation == before->generation && next.content == before->content &&

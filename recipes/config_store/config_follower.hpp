@@ -89,7 +89,8 @@ class config_follower : public std::enable_shared_from_this<config_follower> {
   std::optional<config_version> wanted_;     // what the index names; without its content
   std::optional<config_version> doubted_;    // looks older than shown_, and waits for confirm()
   std::optional<error> refused_;             // why wanted_ cannot be shown
-  bool is_own_ = false;                      // shown_ was published from here, so the cache may be behind it
+  bool load_has_failed_ = false;  // refused_ is a server's error, and says nothing about the generation or its ACL
+  bool is_own_ = false;           // shown_ was published from here, so the cache may be behind it
   bool reported_foreign_file_ = false;
   bool confirming_ = false;
   bool loading_ = false;

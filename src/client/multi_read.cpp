@@ -1,5 +1,6 @@
 #include "client/multi_read.hpp"
 
+#include <cstdint>
 #include <variant>
 
 #include "client/compound.hpp"
@@ -31,8 +32,13 @@ nodes nodes_of(const std::vector<std::string>& paths, const wire::reply& body) {
 /// Asks for all at once, and for one after the other where a server or transport has no such request.
 class all_reader final : public detail::compound<nodes> {
  public:
-  all_reader(const operations& client, std::vector<std::string> paths, call_options wait)
-      : compound(detail::on_step_strand(client), "get_all", {}, std::move(wait)), paths_(std::move(paths)) {}
+  enum class if_rejected : std::uint8_t { fail, read_one_by_one };
+
+  all_reader(const operations& client, std::vector<std::string> paths, call_options wait,
+             if_rejected then = if_rejected::fail)
+      : compound(detail::on_step_strand(client), "get_all", {}, std::move(wait)),
+        paths_(std::move(paths)),
+        if_rejected_(then) {}
 
  private:
   void begin() override {
@@ -42,10 +48,20 @@ class all_reader final : public detail::compound<nodes> {
     }
     auto on_read = [this](result<nodes> answer) {
       if (answer) return succeed(std::move(answer));
-      if (answer.error().code() != errc::unsupported) return fail(answer.error());
-      read_one_by_one();
+      const auto code = answer.error().code();
+      if (code == errc::bad_arguments && if_rejected_ == if_rejected::fail) return fail(over_limit());
+      detail::needs_separate_reads(code) ? read_one_by_one() : fail(answer.error());
     };
     read<nodes>([this](auto done) { detail::async_read_all(steps(), paths_, std::move(done), rest()); }, on_read);
+  }
+
+  [[nodiscard]] error over_limit() const {
+    error why(errc::bad_arguments, name(), {},
+              "the server does not accept these " + std::to_string(paths_.size()) +
+                  " reads in one request; read fewer znodes per call, or raise the server's multiRead.maxOps (default: "
+                  "1000) or multiRead.maxResponseBytes");
+    why.set_sent(outcome::not_applied);
+    return why;
   }
 
   void read_one_by_one() {
@@ -63,6 +79,7 @@ class all_reader final : public detail::compound<nodes> {
   }
 
   const std::vector<std::string> paths_;
+  const if_rejected if_rejected_;
   nodes found_;
   std::size_t known_ = 0;
 };
@@ -88,6 +105,21 @@ void detail::async_read_all(const operations& from, std::vector<std::string> pat
     one->payload.reads = shared->size();
     for (const auto& path : *shared) one->payload.bytes += path.size();
     send(*core, one, std::move(refused), std::move(to), wait);
+  });
+}
+
+void detail::async_get_batch(const operations& from, std::vector<std::string> paths, handler<nodes> done,
+                             call_options wait) {
+  start_compound<nodes>(from, "get_all", std::move(done), [&] {
+    return std::make_shared<all_reader>(from, std::move(paths), std::move(wait),
+                                        all_reader::if_rejected::read_one_by_one);
+  });
+}
+
+result<nodes> detail::get_batch(const operations& from, std::vector<std::string> paths) {
+  return block_on_compound<nodes>(from, "get_all", [&] {
+    return std::make_shared<all_reader>(from, std::move(paths), call_options(),
+                                        all_reader::if_rejected::read_one_by_one);
   });
 }
 

@@ -3,6 +3,7 @@
 
 #include "client/compound.hpp"
 #include "client/core/access.hpp"
+#include "client/multi_read.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/tree.hpp"
 
@@ -56,7 +57,7 @@ class tree_reader final : public detail::compound<std::vector<tree_node>> {
     if (outstanding() == 0 && !ended()) succeed(std::move(found_));
   }
 
-  /// A znode keeps its place until its data is read, because get_all() needs a request for each if the server has no batches.
+  /// A znode keeps its place until its data is read, because each needs a request if the server rejects the batch.
   [[nodiscard]] bool has_room() const noexcept {
     return outstanding() - batches_ + reading_ + unread_.size() < window_;
   }
@@ -91,7 +92,7 @@ class tree_reader final : public detail::compound<std::vector<tree_node>> {
   }
 
   void read_batch() {
-    const auto most = core_->read_window(unread_.front().path);
+    const auto most = std::min(core_->read_window(unread_.front().path), detail::most_batched_reads);
     const auto most_bytes = std::min(batch_bytes, core_->largest_request_bytes() / 2);
     std::vector<listed> batch;
     std::vector<std::string> paths;
@@ -114,7 +115,7 @@ class tree_reader final : public detail::compound<std::vector<tree_node>> {
       for (std::size_t i = 0; i < batch.size(); ++i) on_content(std::move(batch[i]), std::move((*answer)[i]));
       go_on();
     };
-    steps().async_get_all(std::move(paths), step<contents>(std::move(on_read)), rest());
+    detail::async_get_batch(steps(), std::move(paths), step<contents>(std::move(on_read)), rest());
   }
 
   void on_content(listed one, result<node> content) {

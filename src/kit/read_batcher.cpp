@@ -4,6 +4,7 @@
 #include <utility>
 #include <variant>
 
+#include "client/multi_read.hpp"
 #include "zkrecipes/expect.hpp"
 
 namespace zkr::recipes {
@@ -23,7 +24,7 @@ read_batcher::batch read_batcher::take(urgency when, std::size_t chroot_bytes, s
   if (!has_due(when)) return {};
   if (!shares_requests_) return queue_.take_all();
   // Two batches share a wide window, so that the connection carries one while the next one is requested.
-  const auto most = window <= 16 ? window : window / 2;
+  const auto most = std::min(window <= 16 ? window : window / 2, zkr::detail::most_batched_reads);
   const auto room = window - std::min(window, batched_in_flight_);
   auto taken = when == urgency::may_wait ? queue_.take(chroot_bytes, std::min(most, room))
                                          : queue_.take_at_once(chroot_bytes, most);
@@ -37,7 +38,7 @@ read_batcher::batch read_batcher::begin_replies(batch sent, const result<std::ve
   batched_in_flight_ -= sent.size();
   replying_ = true;
   queue_.settle(sent, replies);
-  if (replies || replies.error().code() != errc::unsupported) return sent;
+  if (replies || !zkr::detail::needs_separate_reads(replies.error().code())) return sent;
   shares_requests_ = false;
   queue_.put_back(std::move(sent));
   return {};

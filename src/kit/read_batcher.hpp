@@ -38,7 +38,8 @@ class read_batcher {
   [[nodiscard]] bool shares_requests() const noexcept { return shares_requests_; }
 
   /// Records the reply to a batch, and returns the reads whose replies the machine gets before end_replies(). If the
-  /// server or the transport does not support batches, the result is empty and the reads wait again.
+  /// server or the transport does not support batches, or the server rejects this one as too large, the result is empty and
+  /// the reads wait again.
   [[nodiscard]] batch begin_replies(batch sent, const result<std::vector<result<node>>>& replies);
   void end_replies() noexcept { replying_ = false; }
 

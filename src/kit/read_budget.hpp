@@ -13,7 +13,7 @@ namespace zkr::recipes {
 
 /// Limits the size of the replies to batched reads.
 ///
-/// A server builds the whole reply to a `multiRead` in memory, several times over, and has no limit for it. The client
+/// A server builds the whole reply to a `multiRead` in memory, several times over, and most releases have no limit for it. The client
 /// cannot ask for the sizes in advance without a request per znode, so this class estimates them from the znodes that
 /// have been read: the znode's siblings, and the other znodes at the same depth. Without such samples, it assumes that a
 /// znode is as large as servers allow by default.

@@ -67,6 +67,7 @@ processor_options to_processor(const server_options& options, sasl_secrets users
   to.ttl = options.allow_ttl_nodes ? ttl_nodes::enabled : ttl_nodes::disabled;
   to.allow_reconfig = options.allow_reconfig;
   to.quota = options.enforce_quota ? quota_limits::enforced : quota_limits::ignored;
+  to.max_multi_read_ops = options.max_multi_read_ops;
   to.super_digest = options.super_digest;
   to.first_session_id = options.first_session_id;
   to.sasl_users = std::move(users);

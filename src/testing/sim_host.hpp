@@ -36,6 +36,7 @@ struct sim_host final : detail::work_owner {
   std::optional<std::size_t> lose_reply_after = std::nullopt;
   std::size_t throttle_after = 0;  ///< How many requests pass before the next `to_throttle` are rejected.
   std::size_t to_throttle = 0;
+  errc rejection = errc::throttled;  ///< The error of those requests. Only the sweep changes it.
   std::size_t bytes_per_second = 0;  ///< See simulation_options::bytes_per_second.
   bool deaf = false;                 ///< The frames that servers send to it are dropped.
   login_failure logins = login_failure::none;

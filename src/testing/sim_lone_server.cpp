@@ -33,12 +33,12 @@ void sim_lone_server::restart_empty() {
   arm_tick();
 }
 
-void sim_lone_server::receive(backend::connection_id from, const std::string& frame, bool throttled) {
-  if (!throttled) {
+void sim_lone_server::receive(backend::connection_id from, const std::string& frame, errc rejection) {
+  if (rejection == errc::ok) {
     server_->receive(from, frame, world_.instant_of(0));
   } else if (const auto* const session = server_->connections().at(from).session) {
     server_->touch(session->id, session->timeout, world_.instant_of(0));
-    answer_as_throttled(*server_, from, header_of(frame).xid);
+    reject_request(*server_, from, header_of(frame).xid, rejection);
   }
   arm_tick();
 }

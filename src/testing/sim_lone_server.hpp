@@ -20,7 +20,7 @@ class sim_lone_server final : public sim_server {
   [[nodiscard]] bool paused() const noexcept override { return paused_; }
   [[nodiscard]] const backend::processor& serving() const noexcept override { return *server_; }
   [[nodiscard]] backend::processor& serving() noexcept override { return *server_; }
-  void receive(backend::connection_id from, const std::string& frame, bool throttled) override;
+  void receive(backend::connection_id from, const std::string& frame, errc rejection) override;
   void forget(backend::connection_id which) override;
   void expire(backend::session_id which) override;
 

@@ -156,7 +156,7 @@ void sim_member::to_leader(sim_message what) {
   of_.wires().send(id_, followed_, std::move(what));
 }
 
-void sim_member::receive(backend::connection_id from, const std::string& frame, bool throttled) {
+void sim_member::receive(backend::connection_id from, const std::string& frame, errc rejection) {
   const auto found = serving_.connections().find(from);
   if (found == serving_.connections().end() || found->second.closing) return;
   if (!serves_) return serving_.close(from);
@@ -170,15 +170,15 @@ void sim_member::receive(backend::connection_id from, const std::string& frame, 
     serving_.receive(from, frame, world_.instant_now());
     return;
   }
-  throttled = throttled || (throttles_ && can_be_throttled(header.type));
+  if (throttles_ && can_be_throttled(header.type)) rejection = errc::throttled;
   const bool elsewhere =
-      !throttled && (decides == decision::leader || (decides == decision::sync && leader_ == nullptr));
+      rejection == errc::ok && (decides == decision::leader || (decides == decision::sync && leader_ == nullptr));
   // Logins have no turn: they are answered as they are read, ahead of what others decide, and are never throttled.
   if (decides == decision::leader_too) {
     serving_.receive(from, frame, world_.instant_now());
   } else {
     pending_[from].push_back(
-        {.frame = frame, .xid = header.xid, .decided_elsewhere = elsewhere, .throttled = throttled});
+        {.frame = frame, .xid = header.xid, .decided_elsewhere = elsewhere, .rejection = rejection});
   }
   if (elsewhere || decides == decision::leader_too) {
     if (leader_ != nullptr) {
@@ -242,8 +242,8 @@ void sim_member::serve_turn(backend::connection_id of) {
     if (queue.front().decided_elsewhere) return;
     const auto next = std::move(queue.front());
     queue.pop_front();
-    if (next.throttled) {
-      answer_as_throttled(serving_, of, next.xid);
+    if (next.rejection != errc::ok) {
+      reject_request(serving_, of, next.xid, next.rejection);
     } else {
       serving_.receive(of, next.frame, world_.instant_now());
     }

@@ -29,7 +29,7 @@ class sim_member final : public sim_leader_host {
   [[nodiscard]] bool paused() const noexcept override { return paused_; }
   [[nodiscard]] const backend::processor& serving() const noexcept override { return serving_; }
   [[nodiscard]] backend::processor& serving() noexcept override { return serving_; }
-  void receive(backend::connection_id from, const std::string& frame, bool throttled) override;
+  void receive(backend::connection_id from, const std::string& frame, errc rejection) override;
   void forget(backend::connection_id which) override;
   void expire(backend::session_id which) override;
 
@@ -84,7 +84,7 @@ class sim_member final : public sim_leader_host {
     std::string frame;
     std::int32_t xid;
     bool decided_elsewhere;
-    bool throttled = false;
+    errc rejection = errc::ok;
   };
 
   void greet(backend::connection_id from, const std::string& hello);

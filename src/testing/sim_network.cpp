@@ -135,7 +135,7 @@ void sim_network::at_server(link on, connection& way, const message& what) {
   if (std::exchange(way.greeted, true)) {
     deliver_request(way, what.frame);
   } else {
-    at.server->receive(way.at_server, what.frame, false);
+    at.server->receive(way.at_server, what.frame, errc::ok);
   }
   if (breaks) at.server->serving().close(way.at_server);
   collect(way.server);
@@ -150,8 +150,8 @@ void sim_network::deliver_request(connection& way, const std::string& frame) {
     return server.serving().close(way.at_server);
   }
   if (is_due(from.lose_reply_after)) way.lost_xid = xid_of(frame);
-  if (login == login_failure::rejected) return server.receive(way.at_server, without_proof(frame), false);
-  server.receive(way.at_server, frame, is_throttled(from, type));
+  if (login == login_failure::rejected) return server.receive(way.at_server, without_proof(frame), errc::ok);
+  server.receive(way.at_server, frame, is_throttled(from, type) ? from.rejection : errc::ok);
 }
 
 void sim_network::at_client(link on, connection& way, const message& what) {

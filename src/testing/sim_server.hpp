@@ -19,9 +19,9 @@ namespace zkr::testing {
   return type != opcode::ping && type != opcode::close_session && type != opcode::auth && type != opcode::sasl;
 }
 
-inline void answer_as_throttled(backend::processor& server, backend::connection_id to, std::int32_t xid) {
+inline void reject_request(backend::processor& server, backend::connection_id to, std::int32_t xid, errc why) {
   std::string reply;
-  wire::append_reply_frame(reply, {xid, server.state().last_zxid(), errc::throttled}, wire::empty_reply{});
+  wire::append_reply_frame(reply, {xid, server.state().last_zxid(), why}, wire::empty_reply{});
   server.answer(to, reply);
 }
 
@@ -46,8 +46,8 @@ class sim_server {
   [[nodiscard]] virtual const backend::processor& serving() const noexcept = 0;
   [[nodiscard]] virtual backend::processor& serving() noexcept = 0;
 
-  /// @param throttled  whether the server rejects the request, for which can_be_throttled() must be true.
-  virtual void receive(backend::connection_id from, const std::string& frame, bool throttled) = 0;
+  /// @param rejection  The error with which the server rejects the request, or `ok`. An error needs can_be_throttled().
+  virtual void receive(backend::connection_id from, const std::string& frame, errc rejection) = 0;
   /// The connection is gone on both ends.
   virtual void forget(backend::connection_id which) = 0;
   /// Ends a session as if its time were over.

@@ -32,6 +32,7 @@ struct sim_world {
     std::optional<duration> min_session_timeout = std::nullopt;
     std::optional<duration> max_session_timeout = std::nullopt;
     std::size_t bytes_per_second = 0;
+    std::size_t max_multi_read_ops = 1000;
   };
 
   detail::virtual_scheduler clock = detail::virtual_scheduler();
@@ -57,6 +58,7 @@ struct sim_world {
     options.compat =
         backend::to_backend(server < rules.mixed_versions.size() ? rules.mixed_versions[server] : rules.compatibility);
     options.server_number = rules.first_server_id;
+    options.max_multi_read_ops = rules.max_multi_read_ops;
     options.quota = backend::quota_limits::enforced;
     for (const auto& [user, password] : rules.users) {
       options.sasl_users[user] = backend::digest_md5_secret(user, backend::sasl_realm, password);

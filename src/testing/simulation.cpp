@@ -25,7 +25,7 @@ class simulation::world {
              .rules = {options.tick_time, options.least_latency, options.most_latency, options.compatibility,
                        options.first_server_id, options.first_sequence, options.mixed_versions, options.load_balancer,
                        options.users, options.super_user, options.min_session_timeout, options.max_session_timeout,
-                       options.bytes_per_second}},
+                       options.bytes_per_second, options.max_multi_read_ops}},
         late_cancels(options.late_cancels),
         network(base) {
     if (options.servers == 1) {

@@ -188,6 +188,7 @@ zkr_add_test(
   recipes_large_views
   ONE_THREAD
   common/large_views_sim_test.cpp
+  common/server_errors_sim_test.cpp
   LIBS
   zkrecipes_testing)
 

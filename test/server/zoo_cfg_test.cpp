@@ -75,6 +75,17 @@ zkrecipes.compatibility=3.9
   EXPECT_EQ(read.purge_interval, 24h);
 }
 
+TEST(zoo_cfg, has_the_settings_of_the_newest_releases) {
+  EXPECT_EQ(settings_of("zookeeper.multiRead.maxOps=100").server.max_multi_read_ops, 100U);
+  EXPECT_EQ(settings_of("multiRead.maxOps=-1").server.max_multi_read_ops, 0U);
+  EXPECT_EQ(wrong_with("multiRead.maxResponseBytes=1000000"), "");
+  EXPECT_EQ(settings_of("autopurge.purgeInterval=500ms").purge_interval, 500ms);
+  EXPECT_EQ(settings_of("autopurge.purgeInterval=90s").purge_interval, 90s);
+  EXPECT_EQ(settings_of("autopurge.purgeInterval=30m").purge_interval, 30min);
+  EXPECT_EQ(settings_of("autopurge.purgeInterval=2H").purge_interval, 2h);
+  EXPECT_EQ(settings_of("autopurge.purgeInterval=1d").purge_interval, 24h);
+}
+
 TEST(zoo_cfg, properties_of_java_may_have_their_prefix) {
   EXPECT_TRUE(settings_of("zookeeper.enforceQuota=true").server.enforce_quota);
   EXPECT_EQ(settings_of("zookeeper.snapCount=7").server.snap_count, 7U);
@@ -180,6 +191,10 @@ TEST(zoo_cfg, bad_values_are_named_with_their_line) {
                            "preAllocSize=0",
                            "autopurge.snapRetainCount=0",
                            "autopurge.purgeInterval=-1",
+                           "autopurge.purgeInterval=1w",
+                           "autopurge.purgeInterval=m",
+                           "autopurge.purgeInterval=3651d",
+                           "multiRead.maxOps=many",
                            "zkrecipes.compatibility=3.7"}) {
     const std::string key(line, std::string_view(line).find('='));
     const std::string said = wrong_with("# one\n" + std::string(line) + "\nsnapCount=9");

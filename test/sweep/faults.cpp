@@ -11,7 +11,9 @@ constexpr duration outage = 1200ms;
 void lose_request(scene& world, std::size_t passing) { world.lose_request(passing); }
 void lose_reply(scene& world, std::size_t passing) { world.sim.lose_next_reply(world.victim().process, passing); }
 
-void throttle(scene& world, std::size_t passing) { world.sim.throttle_requests(world.victim().process, 1, passing); }
+void throttle(scene& world, std::size_t passing) { world.reject_request(passing, errc::throttled); }
+/// Apache ZooKeeper replies with this error after an unexpected exception.
+void fail_request(scene& world, std::size_t passing) { world.reject_request(passing, errc::marshalling_error); }
 
 void refuse_connections(scene& world, bool on) {
   world.note("a", on ? "cannot connect" : "can connect again");
@@ -172,6 +174,28 @@ const std::vector<fault>& all_faults() {
   const std::vector<errc> quota = {errc::quota_exceeded};
   const std::vector<errc> too_late = {errc::timed_out, errc::ownership_lost, errc::session_lost};
   const std::vector<std::string> queues = {"work_queue.*", "claimed_task.*", "*/work_queue"};
+  const std::vector<std::string> readers = {"*_cache.*",
+                                            "config_value.*",
+                                            "config_store.start",
+                                            "config_store.history",
+                                            "config_store.content",
+                                            "config_store.diff",
+                                            "*.observe",
+                                            "*.watch*",
+                                            "membership.members",
+                                            "broker_registry.brokers",
+                                            "service_discovery.services",
+                                            "service_discovery.instance*",
+                                            "service_discovery.provide",
+                                            "partition_observer.*",
+                                            "partition_admin.status",
+                                            "*.contenders",
+                                            "*.participants",
+                                            "work_queue.status",
+                                            "work_queue.dead_letters",
+                                            "scheduled_job.history",
+                                            "operations.get_all",
+                                            "tree.read_tree"};
   static const std::vector<fault> all = {
       {"lost-request-fast", lose_request},
       {"lost-request-slow", lose_request, reconnect_slowly, lease},
@@ -184,6 +208,7 @@ const std::vector<fault>& all_faults() {
       {"expiry-after-fast", lose_reply, expire(0s), session},
       {"expiry-after-slow", lose_reply, expire(scene::session_timeout / 2), session},
       {.name = "throttled", .arm = throttle, .errors = {errc::throttled}, .may_fail = "operations.*"},
+      {.name = "server-error", .arm = fail_request, .errors = {errc::marshalling_error}, .rows = readers},
       {"kill-fast", {}, kill_and_close},
       {"kill-slow", {}, kill_and_expire},
       {"clock-host", {}, step_clock(false)},

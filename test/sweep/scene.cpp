@@ -188,6 +188,11 @@ void scene::lose_request(std::size_t number) {
   sim.lose_next_request(victim().process, number);
 }
 
+void scene::reject_request(std::size_t number, errc why) {
+  static_cast<testing::sim_process&>(victim().process).host().rejection = why;
+  sim.throttle_requests(victim().process, 1, number);
+}
+
 std::size_t scene::requests() {
   const auto left = countdown_of(victim());
   return left ? *countdown_ - *left : *countdown_ + 1;

@@ -98,6 +98,8 @@ class scene {
   void count_requests();
   /// Loses a request, counted from 0, and the connection with it. Call it directly after count_requests().
   void lose_request(std::size_t number);
+  /// Makes the server fail a request, counted from 0, with this error.
+  void reject_request(std::size_t number, errc why);
   [[nodiscard]] std::size_t requests();
   void stop_counting();
 

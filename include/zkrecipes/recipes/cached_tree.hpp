@@ -38,7 +38,8 @@ struct tree_snapshot {
   /// The snapshot contains every change up to this zxid, and possibly later ones. It is 0 if nothing has been read yet.
   std::int64_t as_of = 0;
   /// Set if the snapshot is incomplete. With `no_auth`, an unreadable znode and its descendants are left out. With
-  /// `too_large`, this is the last state until the tree fits again. With `closed` and other codes, the cache has stopped.
+  /// `too_large`, or another error from the server, this is the last state until a reload succeeds. With `closed` or
+  /// `invalid_state`, the cache is not running.
   std::optional<error> problem = std::nullopt;
 
   /// Returns the znode with the given full path, or null if the snapshot does not contain it.

@@ -111,8 +111,8 @@ class change_notifications {
   /// @param handler Runs on the client's executor. The first report comes as soon as the parent znode has been read,
   ///   even if it is empty or does not exist.
   /// @par Errors
-  /// Errors are reported in change_report::problem. A failure to read or delete a single notification goes to the
-  /// client's observer.
+  /// Errors are reported in change_report::problem. The client's observer learns of a notification that this client may
+  /// not read, or has failed to delete.
   [[nodiscard]] subscription observe(unique_function<void(const change_report&)> handler);
 
  private:

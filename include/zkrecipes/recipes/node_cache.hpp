@@ -32,7 +32,8 @@ struct node_snapshot {
   freshness state = freshness::suspended;  ///< Whether the snapshot is up to date.
   /// The snapshot contains every change up to this zxid, and possibly later ones. It is 0 if nothing has been read yet.
   std::int64_t as_of = 0;
-  /// Set if the znode cannot be read (`no_auth`), or if the cache has stopped (`closed`) and this is its last state.
+  /// Set if the znode cannot be read (`no_auth`). After another error from the server, or if the cache has stopped
+  /// (`closed`), this is its last state.
   std::optional<error> problem = std::nullopt;
 };
 
@@ -65,7 +66,7 @@ class node_cache {
   /// @param wait Timeout (default: 15 s) and stop token. The cache keeps running after the wait ends, and you can call
   ///   start() again to wait longer. A timeout of zero starts it without waiting.
   /// @par Errors
-  /// - `no_auth`: the znode cannot be read. The cache retries periodically.
+  /// - `no_auth` or another error from the server: the znode cannot be read. The cache retries periodically.
   /// - `timed_out`, `cancelled`, `closed`, `invalid_path`.
   /// - `invalid_state`: the session was resumed and has not been adopted (see client::adopt_session()). The cache has
   ///   stopped.

@@ -71,6 +71,7 @@ class tree_cache {
   /// @par Errors
   /// - `no_auth`: the root cannot be read. The cache retries periodically.
   /// - `too_large`: the tree exceeds tree_cache_options::max_nodes. The cache retries periodically.
+  /// - Another error from the server: a read has failed. The cache retries periodically.
   /// - `timed_out`, `cancelled`, `closed`, `invalid_path`, or `invalid_argument` for an invalid option.
   /// - `invalid_state`: the session was resumed and has not been adopted (see client::adopt_session()). The cache has
   ///   stopped.

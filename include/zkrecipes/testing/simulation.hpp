@@ -71,6 +71,8 @@ struct simulation_options {
   /// If true, the observers follow a follower instead of the leader, as with ZooKeeper's `observerMasterPort`. At least two
   /// servers must vote.
   bool observer_masters = false;
+  /// ZooKeeper's `multiRead.maxOps`: the maximum number of reads in one request. With 0, there is no limit.
+  std::size_t max_multi_read_ops = 1000;
 };
 
 /// How the SASL logins of a simulated process fail. The handshake comes first, and has already renewed the session.

@@ -63,7 +63,7 @@ class cache_display {
     }
     tell(before, newly_settled, out);
   }
-  /// The machine has dropped its tree. The view keeps the last one, with this problem, until another is loaded completely.
+  /// The machine cannot follow the tree. The view keeps the last one, with this problem, until another is loaded completely.
   void unload(error why, actions& out);
   /// The view stays as it is: the last that was known.
   void end(std::optional<error> why, actions& out);

@@ -12,9 +12,7 @@ namespace zkr::recipes {
 namespace {
 
 bool root_is_unreadable(const tree_snapshot& shown) { return !shown.root && shown.problem; }
-bool is_too_large(const tree_snapshot& shown) {
-  return shown.problem && shown.problem->code() == errc::too_large && shown.problem->path() == shown.path;
-}
+bool has_failed(const tree_snapshot& shown) { return shown.problem && shown.problem->code() != errc::no_auth; }
 bool has_loaded(const tree_snapshot& shown) { return shown.state == freshness::fresh || root_is_unreadable(shown); }
 
 }  // namespace
@@ -97,7 +95,7 @@ void cache_hub::stop() noexcept {
 std::optional<result<void>> cache_hub::verdict(waits_for what, read_waves::number wave) const {
   if (ended_) return result<void>(error(ended_->code(), settings_.recipe, settings_.path, ended_->detail()));
   const auto now = current();
-  if (is_too_large(*now)) return result<void>(*now->problem);
+  if (has_failed(*now)) return result<void>(*now->problem);
   if (what == waits_for::compared) return std::nullopt;
   const bool there = what == waits_for::settled ? view_->settled || view_->reached.wave >= wave : has_loaded(*now);
   if (!there) return std::nullopt;

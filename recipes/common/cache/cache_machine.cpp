@@ -114,7 +114,7 @@ void cache_machine::on_fence(const reply& answer, actions& out) {
   if (answer.value) return follow(out);
   switch (classify(answer.value.error())) {
     case trouble::over: return;
-    case trouble::refused: return arm_round(out);
+    case trouble::refused: display_.unload(answer.value.error(), out); return arm_round(out);
     default: return fence(out);
   }
 }
@@ -165,6 +165,12 @@ void cache_machine::on_watching(const reply& answer, actions& out) {
 /// Whether a node's children are asked for together with it: they are sure to be wanted.
 bool cache_machine::listed_with(const std::string& path) const {
   return depth_of(path) < settings_.max_depth && (is_root(path) || watch_by_ == cache_watch::one_shots);
+}
+
+bool cache_machine::is_being_read(const std::string& path) const {
+  return std::ranges::any_of(asked_, [&](const auto& one) {
+    return one.second.what == kind::read && one.second.how == reach::everything && one.second.path == path;
+  });
 }
 
 /// Whether a group has a child watch in addition to its recursive watch, which is silent about unreadable members. The
@@ -286,6 +292,9 @@ void cache_machine::on_reply(const reply& answer, actions& out) {
   const auto& asked = found.mapped();
   display_.replied();
   waves_.answered(cause_ = asked.wave);
+  // The driver sends the reads of a rejected batch again, so they arrive after later ones.
+  if (asked.what == kind::read && answer.tag < latest_read_) waves_.retried(cause_);
+  if (asked.what == kind::read) latest_read_ = std::max(latest_read_, answer.tag);
   if (asked.ends_batch) --batches_;
   if (asked.how == reach::everything) --comparisons_;
   if (asked.may_add && --additions_.at(asked.wave) == 0) additions_.erase(asked.wave);
@@ -295,7 +304,7 @@ void cache_machine::on_reply(const reply& answer, actions& out) {
   const bool leaves_watch = answer.value || (asks_whether && answer.value.error().code() == errc::no_node);
   auto& watches = watches_by(asked.what);
   if (asked.watch && leaves_watch) watches[asked.path] = answer.tag;
-  if (stage_ == stage::too_large) return;
+  if (stage_ == stage::failed) return;
   if (shows_lost_watch(asked, answer)) {
     of_nodes_.erase(asked.path);
     of_children_.erase(asked.path);
@@ -332,7 +341,14 @@ void cache_machine::on_failure(const question& asked, const error& why, actions&
     case trouble::over:  // session_over or shut_down follows
       connected_ = false;
       return display_.suspend();
-    case trouble::refused: return on_refused(asked, why, out);
+    case trouble::refused: {
+      if (why.code() == errc::no_auth) return on_refused(asked, why, out);
+      // Only an ACL may leave a znode out. The error of a whole batch has no path.
+      error problem(why.code(), settings_.recipe, asked.path, why.detail());
+      if (reload_wait_ == 0 && watch_by_ != cache_watch::nothing)
+        out.emplace_back(emit_action{.what = emit_report, .problem = problem});
+      return stop_until_reload(std::move(problem), out);
+    }
     default:
       waves_.retried(cause_);
       return asked.how == reach::everything ? compare(asked.path) : want(asked.what, asked.path, asked.how);
@@ -358,7 +374,12 @@ void cache_machine::on_read(const question& asked, const node& now, actions& out
 void cache_machine::on_listed(const question& asked, const child_list& now, actions& out) {
   if (settings_.members && known_.find(asked.path) == nullptr) take(asked.path, {{}, now.stat});
   const auto* const here = known_.find(asked.path);
-  if (here == nullptr) return;  // it went, or cannot be read
+  if (here == nullptr) {
+    // The znode is gone or unreadable, unless this listing has overtaken the read that relies on it.
+    const bool is_relied_on = asked.how == reach::everything && listed_with(asked.path) && !now.names.empty();
+    if (is_relied_on && is_being_read(asked.path)) retry(asked);
+    return;
+  }
   refused_.erase(asked.path);
   if (same_data(here->node->stat, now.stat)) {
     take(asked.path, {here->node->data, now.stat});
@@ -414,7 +435,7 @@ void cache_machine::on_exists(const question& asked, const stat_t& now) {
   if (differs) want(kind::read, asked.path, reach::children);
 }
 
-/// It is left out with all below it, and asked for again in the next round.
+/// An ACL denies the read. The znode is left out with its descendants, and is requested again in the next round.
 void cache_machine::on_refused(const question& asked, const error& why, actions& out) {
   const bool caller_is_told = watch_by_ == cache_watch::nothing && (settings_.members || is_root(asked.path));
   const bool is_new = refused_.emplace(asked.path, why).second;
@@ -454,7 +475,7 @@ void cache_machine::on_watch(const watch_fired& fired) {
   const bool of_tree = fired.tag == watch_ && depth_of(fired.path) <= settings_.max_depth;
   const bool of_node = of_tree || take_off(of_nodes_, fired);
   if (!of_node && !take_off(of_children_, fired)) return;
-  if (stage_ == stage::too_large) return;
+  if (stage_ == stage::failed) return;
   switch (fired.type) {
     case watch_event_type::children_changed: return want(kind::list, fired.path, reach::children);
     case watch_event_type::removed:
@@ -481,7 +502,7 @@ void cache_machine::on_round(actions& out) {
   round_ = 0;
   if (watch_by_ == cache_watch::whole_tree || !refused_.empty()) arm_round(out);
   if (stage_ == stage::fencing && fence_ == 0) return fence(out);
-  if (stage_ == stage::too_large) return reload_if_due(out);
+  if (stage_ == stage::failed) return reload_if_due(out);
   if (stage_ != stage::following || !connected_) return;
   if (!watch_stands_ && watch_ == 0) return follow(out);
   const bool busy = skipped_round_ = !wanted_.empty() && !skipped_round_;
@@ -542,17 +563,21 @@ void cache_machine::show(actions& out) {
   out.emplace_back(finish{});
 }
 
-/// The last snapshot stays. The machine forgets its own tree, whose deleted znodes would count against the next attempt. It keeps
-/// track of its watches, so that the attempts do not pile them up.
+/// The machine forgets its own tree, whose deleted znodes would count against the next attempt.
 void cache_machine::stop_too_large(actions& out) {
-  stage_ = stage::too_large;
-  wanted_.clear();
   forget(settings_.path);
+  stop_until_reload(error(errc::too_large, settings_.recipe, settings_.path,
+                          "the tree has more than " + std::to_string(settings_.max_nodes) +
+                              " znodes; raise max_nodes or cache a smaller tree"),
+                    out);
+}
+
+/// The last snapshot stays, with this problem. The machine keeps track of its watches, so that the attempts do not pile them up.
+void cache_machine::stop_until_reload(error why, actions& out) {
+  stage_ = stage::failed;
+  wanted_.clear();
   rounds_to_reload_ = reload_wait_ = std::clamp<std::size_t>(2 * reload_wait_, 1, most_rounds_to_reload);
-  display_.unload(error(errc::too_large, settings_.recipe, settings_.path,
-                        "the tree has more than " + std::to_string(settings_.max_nodes) +
-                            " znodes; raise max_nodes or cache a smaller tree"),
-                  out);
+  display_.unload(std::move(why), out);
   arm_round(out);
 }
 

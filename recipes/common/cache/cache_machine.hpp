@@ -52,7 +52,7 @@ class cache_machine final : public machine {
   static constexpr duration round = std::chrono::seconds(10);
   static constexpr std::size_t most_looks = 32;   ///< A round,
   static constexpr std::size_t least_rounds = 8;  ///< and so many for all nodes, at least.
-  /// A tree that was too large is loaded again after one round. The wait doubles with each attempt, up to so many rounds.
+  /// A tree that was too large, or whose read has failed, is loaded again after one round. The wait doubles with each attempt, up to so many rounds.
   static constexpr std::size_t most_rounds_to_reload = 8;
   /// The size up to which a group always has a child watch; see needs_member_watch().
   static constexpr std::size_t most_listed_members = 256;
@@ -66,7 +66,7 @@ class cache_machine final : public machine {
   [[nodiscard]] bool restarts_reads() const noexcept override { return true; }
 
  private:
-  enum class stage : std::uint8_t { idle, fencing, following, too_large, ended };
+  enum class stage : std::uint8_t { idle, fencing, following, failed, ended };
   enum class kind : std::uint8_t {
     read,
     list,
@@ -122,14 +122,16 @@ class cache_machine final : public machine {
   void arm_round(actions& out);
   void show(actions& out);
   void stop_too_large(actions& out);
+  void stop_until_reload(error why, actions& out);
   void reload_if_due(actions& out);
   void end(std::optional<error> why, actions& out);
 
   [[nodiscard]] bool is_root(std::string_view path) const { return path == settings_.path; }
-  [[nodiscard]] bool has_watches() const { return stage_ == stage::following || stage_ == stage::too_large; }
+  [[nodiscard]] bool has_watches() const { return stage_ == stage::following || stage_ == stage::failed; }
   [[nodiscard]] std::size_t depth_of(std::string_view path) const;
   [[nodiscard]] std::size_t window() const;
   [[nodiscard]] bool listed_with(const std::string& path) const;
+  [[nodiscard]] bool is_being_read(const std::string& path) const;
   [[nodiscard]] bool needs_member_watch() const;
   [[nodiscard]] bool shows_lost_watch(const question& asked, const reply& answer) const;
 
@@ -141,6 +143,7 @@ class cache_machine final : public machine {
   bool connected_ = false;
   tag fence_ = 0;
   tag round_ = 0;
+  tag latest_read_ = 0;  ///< The highest tag of a read that has its reply.
 
   tag watch_ = 0;  ///< For the whole tree.
   bool watch_stands_ = false;

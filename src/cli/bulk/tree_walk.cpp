@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "cli/bulk/request_window.hpp"
+#include "client/multi_read.hpp"
 #include "core/batch.hpp"
 #include "kit/read_budget.hpp"
 #include "zkrecipes/path.hpp"
@@ -50,7 +51,8 @@ class tree_walker {
     std::vector<std::string> deferred;
     for (std::size_t count = 0; count < most_reads && !todo_.empty();) {
       std::vector<std::string> batch;
-      for (std::size_t bytes = 0; bytes < most_request_bytes && count++ < most_reads && !todo_.empty();
+      for (std::size_t bytes = 0; bytes < most_request_bytes && batch.size() < detail::most_batched_reads &&
+                                  count++ < most_reads && !todo_.empty();
            todo_.pop_back())
         bytes += (budget_.admit(todo_.back()) ? batch : deferred).emplace_back(std::move(todo_.back())).size() + 16;
       if (batch.empty()) continue;
@@ -58,7 +60,8 @@ class tree_walker {
         if (!replies) return window_.fail(replies.error());
         for (std::size_t i = 0; i < batch.size(); ++i) take_read(std::move(batch[i]), (*replies)[i]);
       };
-      on_.async_get_all(std::move(batch), window_.then<std::vector<result<node>>>(std::move(take)), window_.wait());
+      detail::async_get_batch(on_, std::move(batch), window_.then<std::vector<result<node>>>(std::move(take)),
+                              window_.wait());
     }
     std::move(deferred.rbegin(), deferred.rend(), std::back_inserter(todo_));
   }

@@ -17,7 +17,7 @@ namespace {
 error wrong(std::string why) { return error(errc::invalid_argument, "settings", {}, std::move(why)); }
 
 /// What `server::change` takes over.
-constexpr std::array<std::string_view, 13> changeable{"maxClientCnxns",
+constexpr std::array<std::string_view, 14> changeable{"maxClientCnxns",
                                                       "maxCnxns",
                                                       "minSessionTimeout",
                                                       "maxSessionTimeout",
@@ -26,6 +26,7 @@ constexpr std::array<std::string_view, 13> changeable{"maxClientCnxns",
                                                       "extendedTypesEnabled",
                                                       "reconfigEnabled",
                                                       "enforceQuota",
+                                                      "multiRead.maxOps",
                                                       "znode.container.checkIntervalMs",
                                                       "DigestAuthenticationProvider.superDigest",
                                                       "sessionRequireClientSASLAuth",

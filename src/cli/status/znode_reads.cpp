@@ -4,6 +4,7 @@
 
 #include "cli/bulk/request_window.hpp"
 #include "client/core/access.hpp"
+#include "client/multi_read.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
@@ -59,7 +60,7 @@ result<std::vector<read_node>> read_small_nodes(client& with, const std::vector<
     std::vector<std::string> batch;
     for (std::size_t bytes = 0; next != paths.end() && bytes < most_request_bytes; ++next)
       bytes += batch.emplace_back(*next).size() + 64;
-    auto replies = with.get_all(batch);
+    auto replies = detail::get_batch(with, batch);
     if (!replies) return std::move(replies).error();
     for (std::size_t i = 0; i < batch.size(); ++i) {
       auto& reply = (*replies)[i];

@@ -57,6 +57,7 @@ constexpr std::array unneeded{
     text("txnLogSizeLimitInKb"),
     text("snapsync"),
     text("maxBatchSize"),
+    text("multiRead.maxResponseBytes"),
     text("flushDelay"),
     text("maxWriteQueuePollTime"),
     text("jute.maxbuffer.extrasize"),

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <limits>
+#include <utility>
 
 #include "core/ascii.hpp"
 
@@ -205,6 +206,38 @@ std::string read_snap_size(settings& into, text value) {
 
 written write_snap_size(const settings& from) { return std::to_string(from.server.snap_log_bytes / 1024); }
 
+// As in Apache ZooKeeper, 0 and negative values turn the limit off.
+std::string read_multi_read_ops(settings& into, text value) {
+  std::int64_t most = 0;
+  std::string bad = whole(value, -largest_int - 1, largest_int, most);
+  if (bad.empty()) into.server.max_multi_read_ops = static_cast<std::size_t>(std::max<std::int64_t>(most, 0));
+  return bad;
+}
+
+// Apache ZooKeeper has these units since 3.10.0.
+std::string read_purge_interval(settings& into, text value) {
+  using namespace std::chrono_literals;
+  constexpr std::array<std::pair<text, milliseconds>, 6> units{
+      {{"", 1h}, {"ms", 1ms}, {"s", 1s}, {"m", 1min}, {"h", 1h}, {"d", 24h}}};
+  constexpr milliseconds ten_years = 87'600h;  // A longer interval does not fit every clock.
+  const std::string lower = detail::ascii_lower(value);
+  for (const auto& [suffix, unit] : units) {
+    std::int64_t count = 0;
+    if (!lower.ends_with(suffix) ||
+        !whole(value.substr(0, value.size() - suffix.size()), 0, ten_years / unit, count).empty())
+      continue;
+    into.purge_interval = count * unit;
+    return {};
+  }
+  return fmt::format(
+      "'{}' is not an interval of at most ten years; give whole hours, or an integer with ms, s, m, h or d", value);
+}
+
+written write_purge_interval(const settings& from) {
+  const auto hours = std::chrono::duration_cast<std::chrono::hours>(from.purge_interval);
+  return hours == from.purge_interval ? number(hours.count()) : fmt::format("{}ms", from.purge_interval.count());
+}
+
 written write_compatibility(const settings& from) { return std::string(to_string(from.server.compatibility)); }
 
 // ---- keys -----------------------------------------------------------------------------------------------------------
@@ -287,6 +320,8 @@ constexpr std::array rules{
     setting_rule{"jute.maxbuffer", property,
                  [](settings& s, text v) { return whole_to(v, 64, largest_int, s.server.max_frame_bytes); },
                  [](const settings& s) { return number(static_cast<std::int64_t>(s.server.max_frame_bytes)); }},
+    setting_rule{"multiRead.maxOps", property, read_multi_read_ops,
+                 [](const settings& s) { return number(static_cast<std::int64_t>(s.server.max_multi_read_ops)); }},
     setting_rule{"extendedTypesEnabled", property,
                  [](settings& s, text v) { return flag_to(v, s.server.allow_ttl_nodes); },
                  [](const settings& s) { return flag(s.server.allow_ttl_nodes); }},
@@ -321,15 +356,7 @@ constexpr std::array rules{
     setting_rule{"autopurge.snapRetainCount", plain,
                  [](settings& s, text v) { return whole_to(v, 1, largest_int, s.server.snapshots_kept); },
                  [](const settings& s) { return number(static_cast<std::int64_t>(s.server.snapshots_kept)); }},
-    setting_rule{"autopurge.purgeInterval", plain,
-                 [](settings& s, text v) {
-                   // Ten years: what is longer does not fit every clock.
-                   std::int64_t hours = 0;
-                   std::string bad = whole(v, 0, 87'600, hours);
-                   if (bad.empty()) s.purge_interval = std::chrono::hours(hours);
-                   return bad;
-                 },
-                 [](const settings& s) { return number(s.purge_interval.count()); }},
+    setting_rule{"autopurge.purgeInterval", plain, read_purge_interval, write_purge_interval},
     setting_rule{"sessionRequireClientSASLAuth", property,
                  [](settings& s, text v) { return flag_to(v, s.server.require_sasl); },
                  [](const settings& s) { return flag(s.server.require_sasl); }},

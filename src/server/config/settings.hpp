@@ -52,7 +52,7 @@ struct server_settings {
   bool make_folders = true;             ///< Where those for data are missing. Else the start is refused.
   std::int64_t pre_alloc_kib = 65'536;  ///< Understood, and without effect: logs are not allocated ahead.
   /// 0: old snapshots and logs stay for ever. Otherwise they go with each new snapshot, whatever the number.
-  std::chrono::hours purge_interval{1};
+  std::chrono::milliseconds purge_interval = std::chrono::hours(1);
 };
 
 }  // namespace zkr::backend

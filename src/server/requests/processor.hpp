@@ -50,6 +50,7 @@ struct processor_options {
   sequence_numbering numbering = {};  ///< If it is empty, a znode gets the count of its parent's creations.
   /// The server is alone and has no data directory. A client that has seen more then comes from an earlier run.
   bool forgets_at_restart = false;
+  std::size_t max_multi_read_ops = 1000;  ///< A larger `multiRead` is rejected. With 0, there is no limit.
 };
 
 /// What has happened since the start (or the last reset).

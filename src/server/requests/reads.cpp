@@ -207,6 +207,8 @@ void processor::multi_read(call& of) {
   wire::read(of.body, asked);
   const bool only_writes = !of.body.ok() && consists_of_writes(unread);
   if (!of.body.ok() && !only_writes) return reply_empty(of, errc::marshalling_error);
+  if (options_.max_multi_read_ops != 0 && asked.operations.size() > options_.max_multi_read_ops)
+    return reply_empty(of, errc::bad_arguments);
 
   // What cannot be read at all ends the reply: with an error, and with the results until then.
   const auto& all = asked.operations;

@@ -158,6 +158,20 @@ TEST_F(ChangeReader, a_notification_that_cannot_be_read_is_missed_and_told_to_th
   EXPECT_EQ(m.answer("list", names({"n_0000000000", "n_0000000001"}, 2)), lines{}) << "it is tried once";
 }
 
+TEST_F(ChangeReader, a_notification_whose_read_fails_is_read_again_and_keeps_its_place) {
+  m.tell(start{});
+  const auto both = names({"n_0000000000", "n_0000000001"}, 2);
+  m.answer("list", both);
+  m.answer("read /c/n_0000000000", errc::marshalling_error);
+  EXPECT_EQ(m.answer("read /c/n_0000000001", notice("b", 20)), (lines{"emit 1 0 ''", "timer 1000ms"}));
+  EXPECT_EQ(heard(), "marshalling_error | ");
+  EXPECT_EQ(m.elapse(), list);
+  m.answer("list", both);
+  m.answer("read /c/n_0000000000", notice("a", 10));
+  m.answer("read /c/n_0000000001", notice("b", 20));
+  EXPECT_EQ(heard(), "a b missed | ");
+}
+
 TEST_F(ChangeReader, a_child_of_another_name_is_told_to_the_observer_and_not_read) {
   m.tell(start{});
   EXPECT_EQ(m.answer("list", names({"n_7", "receipt", "xn_0000000001"}, 3)),

@@ -57,6 +57,37 @@ struct cache_by_one_watch_test : ::testing::Test {
   }
 };
 
+TEST_F(cache_by_one_watch_test, backs_off_while_a_read_keeps_failing_and_reports_that_once) {
+  known();
+  m.fire("exists", watch_event_type::data_changed, "/t/a");
+  EXPECT_EQ(m.answer("read /t/a", errc::system_error), (lines{"emit report system_error", "emit 1 3 'suspended'"}));
+  EXPECT_EQ(m.elapse(), (lines{"timer 10000ms", "read /t", "list /t"}));
+  m.answer("read /t", root);
+  EXPECT_EQ(m.answer("list /t", errc::system_error), lines{"emit 1 3 'suspended'"});
+  EXPECT_EQ(m.elapse(), lines{"timer 10000ms"});
+  EXPECT_EQ(m.elapse(), (lines{"timer 10000ms", "read /t", "list /t"}));
+  EXPECT_THAT(shown(), ElementsAre("/t", "/t/a", "/t/b"));
+}
+
+TEST_F(cache_by_one_watch_test, lists_again_if_the_listing_has_overtaken_the_read) {
+  m.tell(start{});
+  m.answer("exists", reply_value());
+  EXPECT_EQ(m.answer("list /t", listed({"b", "a"}, root)), lines{"list /t"});
+  EXPECT_EQ(m.answer("read /t", root), lines{});
+  EXPECT_EQ(m.answer("list /t", listed({"b", "a"}, root)), (lines{"read /t/a", "read /t/b"}));
+}
+
+TEST_F(cache_by_one_watch_test, does_not_advance_by_a_read_that_a_later_one_has_overtaken) {
+  known();
+  m.fire("exists", watch_event_type::data_changed, "/t/a");
+  m.fire("exists", watch_event_type::data_changed, "/t/b");
+  m.answer("read /t/a", at(2, 4, 2, 0));
+  m.fire("exists", watch_event_type::created, "/t/c");
+  m.answer("read /t/c", leaf(6));
+  m.answer("read /t/b", at(3, 5, 3, 0));
+  EXPECT_EQ(view->shown.as_of, 3);
+}
+
 TEST_F(cache_by_one_watch_test, reads_each_node_once_and_lists_those_that_have_children) {
   known();
   EXPECT_TRUE(view->settled);

@@ -168,7 +168,8 @@ TEST_F(CacheMachine, a_fence_that_is_refused_is_tried_again_later) {
   known();
   m.tell(session_over{});
   m.begin_session(0x52);
-  EXPECT_EQ(m.answer("fence", errc::not_read_only), (lines{"timer 10000ms"}));
+  EXPECT_EQ(m.answer("fence", errc::not_read_only), (lines{"emit 1 7 'suspended'", "timer 10000ms"}));
+  EXPECT_EQ(view->shown.problem->code(), errc::not_read_only);
   EXPECT_EQ(m.elapse(), (lines{"fence /n"}));
 }
 

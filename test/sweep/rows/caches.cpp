@@ -63,12 +63,15 @@ table rows_of_cache(const recipe& on, const std::string& name, const std::string
   };
   const auto observe = [path](party& p) {
     auto& cache = p.keep(Cache(p.client, {.path = path}));
-    p.keep(cache.observe([see = reports(p, leaf_data(p))](const Snapshot& now) { see(in(now).text()); }));
+    p.keep(cache.observe([&p, see = reports(p, leaf_data(p))](const Snapshot& now) {
+      p.expect(!in(now).text().empty(), "a fresh snapshot has the leaf");
+      see(in(now).text());
+    }));
     cache.async_start({}, p.wait);
   };
   const auto set = set_znode(leaf);
   return {
-      {on, {name + ".start", {}, start}, {set}},
+      {on, {name + ".start", {}, start, {}, has_caught_up}, {set}},
       {on, {name + ".refresh", started, refresh, {}, has_caught_up}, {set}},
       {on, {name + ".wait_for", write_elsewhere, wait_for, {}, has_caught_up}, {set}},
       {on, {name + ".observe", {}, observe}, {set}},

@@ -115,13 +115,20 @@ void join(party& p) { group_of(p).async_join(p.name, p.token(), registers(p), p.
 
 void members(party& p) {
   using list = std::vector<member>;
-  group_of(p).async_members(p.done<list>([&p](list& all) { expect_x_among(p, all.size()); }), p.wait);
+  const auto check = [&p](list& all) {
+    expect_x_among(p, all.size());
+    for (const auto& one : all) p.expect(!one.data.empty(), "each member has its data");
+  };
+  group_of(p).async_members(p.done<list>(check), p.wait);
 }
 
 void observe_members(party& p) {
-  p.keep(group_of(p).observe([see = reports(p, children_of(p, "/r"))](const member_change& change) {
+  p.keep(group_of(p).observe([&p, see = reports(p, children_of(p, "/r"))](const member_change& change) {
     std::string all;
-    for (const auto& one : change.now.members) all += one.id + " ";
+    for (const auto& one : change.now.members) {
+      p.expect(!one.data.empty(), "each member has its data");
+      all += one.id + " ";
+    }
     see(change.now.freshness == freshness::fresh ? all : "stale");
   }));
 }

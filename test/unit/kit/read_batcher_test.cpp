@@ -83,7 +83,7 @@ TEST_F(batched_reads, end_with_their_session) {
   EXPECT_DEATH(reply_to(sent), "batched_in_flight_");
 }
 
-TEST_F(batched_reads, are_sent_again_one_by_one_only_if_batches_are_unsupported) {
+TEST_F(batched_reads, are_sent_again_one_by_one_if_batches_are_unsupported) {
   add(100);
   EXPECT_EQ(reads.begin_replies(take(), error(errc::connection_loss)).size(), first_batch);
   reads.end_replies();
@@ -96,6 +96,18 @@ TEST_F(batched_reads, are_sent_again_one_by_one_only_if_batches_are_unsupported)
   EXPECT_EQ(rest.front().tag, first_batch);
   reads.on_connected(true);
   EXPECT_FALSE(reads.shares_requests());
+}
+
+TEST_F(batched_reads, are_at_most_a_thousand_and_go_one_by_one_after_a_rejection) {
+  add(5000);
+  auto batch = take();
+  for (; batch.size() < 1000; batch = take()) reply_to(batch);
+  EXPECT_EQ(batch.size(), 1000U);
+  const auto first = batch.front().tag;
+  EXPECT_TRUE(reads.begin_replies(std::move(batch), error(errc::bad_arguments)).empty());
+  reads.end_replies();
+  EXPECT_FALSE(reads.shares_requests());
+  EXPECT_EQ(take().size(), 5000 - first);
 }
 
 TEST_F(batched_reads, are_sent_once_and_in_order_under_random_events) {

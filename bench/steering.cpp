@@ -14,8 +14,11 @@
 //   crash            The same without resigning, as when the companion closes the session of a dead process.
 //   term NUMBER      Wait for that term, counted from 0. Prints when it began, in ns on CLOCK_MONOTONIC.
 //   go_on CALLS      Call go_on() that often in the current term. Prints the time per call in ns.
+//   slot1 CALLS      The same for grant_slot::get().
+//   slot8 CALLS      The same, with the calls spread over 8 threads. Prints the elapsed time per call in ns.
 #include <fmt/format.h>
 
+#include <atomic>
 #include <condition_variable>
 #include <cstdlib>
 #include <deque>
@@ -23,7 +26,9 @@
 #include <mutex>
 #include <sstream>
 #include <thread>
+#include <vector>
 
+#include "zkrecipes/grant_slot.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
 #include "zkrecipes/service.hpp"
 
@@ -69,6 +74,7 @@ class group {
     if (command == "await") return await_length(*number);
     if (command == "term") return start_of_term(static_cast<std::size_t>(*number));
     if (command == "go_on") return time_go_on(*number);
+    if (command == "slot1" || command == "slot8") return time_slot(*number, command == "slot1" ? 1 : 8);
     if (command != "handoff") throw std::invalid_argument("unknown command: " + command);
     return time_of([&] { (void)election_.hand_off(std::to_string(*number), {.timeout = time_limit}).value(); });
   }
@@ -150,6 +156,25 @@ class group {
       }
     });
     return total / calls;
+  }
+
+  double time_slot(int calls, int threads) {
+    const auto lock = await([&] { return lead_ != nullptr; });
+    zkr::grant_slot slot;
+    slot.set(*lead_);
+    const int share = calls / threads + 1;
+    std::atomic<bool> was_empty = false;
+    const auto call = [&] {
+      for (int left = share; left > 0; --left) {
+        if (!slot.get()) was_empty = true;
+      }
+    };
+    const auto total = time_of([&] {
+      std::vector<std::jthread> callers(static_cast<std::size_t>(threads));
+      for (auto& one : callers) one = std::jthread(call);
+    });
+    if (was_empty) throw std::runtime_error("the term has ended during the measurement");
+    return total / share / threads;
   }
 
   std::string path_;

@@ -6,6 +6,7 @@ add_compile_options(-O0)
 # These link the smallest target that serves them, which shows that the target is complete.
 set(library_of_basics client)
 set(library_of_mutex locks)
+set(library_of_primary_client locks)
 
 foreach(
   name IN
@@ -34,7 +35,10 @@ foreach(
         broker
         cluster
         controller
-        login)
+        login
+        primary_client
+        job
+        cron_job)
   add_executable(example_${name} ${name}.cpp)
   set_target_properties(example_${name} PROPERTIES CXX_EXTENSIONS OFF)
   if(NOT DEFINED library_of_${name})

@@ -14,7 +14,7 @@ int main(int argc, char** argv) {
 
   // sample
   return zkr::run_service([&](const std::stop_token& stop) {  // SIGTERM fires `stop`
-    auto client = zkr::client::connect({.hosts = argv[1], .close_on_crash = true}, {.stop = stop}).value();
+    auto client = zkr::client::connect({.hosts = argv[1]}, {.stop = stop}).value();
     zkr::leader_election election(client, {.path = "/example-service", .id = argv[2]});
     const auto term = [&](zkr::leadership& lead) {
       do {

@@ -4,7 +4,7 @@
 if(ZKRECIPES_SANITIZE STREQUAL "thread")
   # Real clients, servers and recipes on several threads.
   set(quick_programs faults_client faults_leases faults_watches host_programs host_random_programs recipes_any_server
-                     recipes_bundled_server recipes_samples)
+                     recipes_bundled_server recipes_samples recipes_service)
 else()
   # Code that parses bytes from outside, and objects that end while callbacks are pending.
   set(quick_programs
@@ -24,6 +24,7 @@ else()
       recipes_bundled_server
       recipes_parsers
       recipes_samples
+      recipes_service
       server_sockets
       server_storage
       unit_client

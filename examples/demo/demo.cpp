@@ -60,7 +60,8 @@ void lead(const zkr::leadership& term, const std::string& id) {
 
 template <typename Election>
 zkr::result<void> campaign(const std::string& hosts, const std::string& id, const std::stop_token& stop) {
-  // With close_on_crash, a companion process closes the session as soon as this process has died.
+  // With close_on_crash, a companion process closes the session as soon as this process has died. Leave it off
+  // if a program starts child processes, because they could still be working when the successor begins.
   const zkr::client_options options{.hosts = hosts, .session_timeout = session_timeout, .close_on_crash = true};
   auto client = zkr::client::connect(options, {.stop = stop}).value();
   Election election(client, {.path = election_path, .id = id});

@@ -21,6 +21,10 @@ namespace zkr::detail {
 [[nodiscard]] bool was_told_to_stop(const grant& held) noexcept;
 /// Returns true if the holder has asked for grant::at_risk().
 [[nodiscard]] bool follows_risk(const grant& held) noexcept;
+/// Returns true if the grant has ended other than by a release while it was held.
+[[nodiscard]] bool was_lost(const grant& held) noexcept;
+/// Returns a second handle of the grant, whose destruction releases nothing.
+[[nodiscard]] std::shared_ptr<const grant> borrow(const grant& held);
 /// Returns the grant's take_grant::epoch, or 0 if the grant is empty.
 [[nodiscard]] std::int64_t epoch_of(const grant& held) noexcept;
 /// Returns a function that releases the grant. The function may outlive the grant.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/either_stop.hpp"
+#include "recipes/common/terms.hpp"
 #include "recipes/partition_group/group_machine.hpp"
 #include "recipes/partition_group/planner.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
@@ -279,8 +280,16 @@ void run_planner(const operations& client, const std::string& root, const std::s
     };
     timer(client).async_wait_for(std::chrono::seconds(1), std::move(again), {.stop = stop});
   };
-  leader_election(client, {.path = join_path(root, "planner"), .id = id, .acl = acl, .parent_acl = acl})
-      .async_run(std::move(lead), std::move(ended), {.stop = stop});
+  const leader_election_options options{.path = join_path(root, "planner"), .id = id, .acl = acl, .parent_acl = acl};
+  auto campaign = [client, options](handler<leadership> done, call_options left) {
+    leader_election(client, options).async_campaign(std::move(done), std::move(left));
+  };
+  async_run_terms({.client = client,
+                   .campaign = std::move(campaign),
+                   .wait = {.stop = stop},
+                   .stop_grace = options.stop_grace,
+                   .reports_losses = false},
+                  std::move(lead), std::move(ended));
 }
 
 }  // namespace zkr::recipes::partitions

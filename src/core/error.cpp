@@ -76,6 +76,7 @@ constexpr std::array meanings{
     meaning{errc::ownership_lost, "ownership_lost", "the lock or leadership is no longer held", family::node},
     meaning{errc::resolve_failed, "resolve_failed", "no server address could be resolved", family::connection},
     meaning{errc::io_error, "io_error", "a system call failed", family::connection},
+    meaning{errc::work_failed, "work_failed", "the work has failed", family::node},
 };
 
 const meaning* find(errc code) noexcept {

@@ -86,11 +86,29 @@ class examples(tool_test):
         wait_until(lambda: "a: primary" in first.out(), "the first primary")
         second = self.start(FOLDER / "example_primary", self.servers, "b", self.folder / "b")
         wait_until(lambda: self.succeeds("ls", "/service/election").count("\n") == 2, "a second candidate")
+        follower = self.start(FOLDER / "example_primary_client", env={"ZKR_SERVERS": self.servers})
+        wait_until(lambda: follower.out() == "client: the primary is a\n", "the client")
         first.send(signal.SIGTERM)
         self.assertEqual((first.wait(), first.err()), (0, ""))
-        wait_until(lambda: "b: primary" in second.out(), "the next primary")
-        second.send(signal.SIGTERM)
-        self.assertEqual(second.wait(), 0)
+        wait_until(lambda: "b: primary" in second.out() and follower.out().endswith(" is b\n"), "the next primary")
+        for one in second, follower:
+            one.send(signal.SIGTERM)
+            self.assertEqual((one.wait(), one.err()), (0, ""))
+
+    def test_a_job_that_is_stopped_fails(self):
+        holder = self.start(TOOL, "lock", "/jobs/backup", "--", "sh", "-c", "echo locked; exec sleep 600", env=self.env)
+        wait_until(holder.out, "a holder")
+        stopped, complete = (self.start(FOLDER / "example_job", env={"ZKR_SERVERS": self.servers}) for _ in range(2))
+        wait_until(lambda: self.succeeds("ls", "/jobs/backup").count("\n") == 3, "two waiters")
+        stopped.send(signal.SIGTERM)
+        self.assertEqual((stopped.wait(), stopped.out(), "cancelled" in stopped.err()), (143, "", True))
+        holder.send(signal.SIGTERM)
+        self.assertEqual((complete.wait(), complete.out().count("copying"), complete.err()), (0, 3, ""))
+
+    def test_cron_job(self):
+        for steps in 3, 0:
+            job = self.start(FOLDER / "example_cron_job", env={"ZKR_SERVERS": self.servers})
+            self.assertEqual((job.wait(), job.out().count("attempt 1, step"), job.err()), (0, steps, ""))
 
     def test_a_broker_fails_if_another_one_has_taken_its_id(self):
         for name, sign in ("broker", "partition 3"), ("controller", "the plan has brokers 1"):
@@ -213,11 +231,13 @@ class examples(tool_test):
         epoch = int(wait_until(lambda: re.search(r"epoch (\d+): the plan has brokers 1\n", first.out()), "the first controller")[1])
         second = self.start(FOLDER / "example_controller", hosts, "2", "9093", self.folder / "second")
         wait_until(lambda: f"epoch {epoch}: the plan has brokers 1 2\n" in first.out(), "the second broker")
+        wait_until(lambda: "1: serves partition" in first.out() and "2: serves partition" in second.out(), "the partitions")
         first.send(signal.SIGTERM)
         self.assertEqual((first.wait(), first.err()), (0, ""))
         wait_until(lambda: f"epoch {epoch + 1}: the plan has brokers 2\n" in second.out(), "the second controller")
         delete_unasked(hosts, "/controller")
         wait_until(lambda: f"epoch {epoch + 2}: the plan has brokers 2\n" in second.out(), "the next term")
+        self.assertEqual(second.err().count("cause: taken_away"), 1)
 
     def test_service_discovery(self):
         self.assertEqual(self.run_example("service_discovery", self.servers, "8080"), (0, "use 10.0.0.7:8080\n", ""))

@@ -1,12 +1,14 @@
-// service_program CASE: calls run_service without a server, for service_test.py.
+// service_program CASE [job]: calls run_service or run_job without a server, for service_test.py.
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <chrono>
 #include <csignal>
 #include <future>
 #include <iostream>
 #include <stdexcept>
 #include <string>
+#include <thread>
 
 #include "zkrecipes/service.hpp"
 
@@ -37,6 +39,11 @@ zkr::result<void> serve(const std::string& what, const std::stop_token& stop) {
   std::cout << "ready" << std::endl;
   stopped.get_future().wait();
   if (what == "hangs") await_line();
+  if (what == "completes") return {};
+  if (what == "repeats") {
+    std::this_thread::sleep_for(std::chrono::milliseconds(1100));  // longer than signals count as one
+    (void)std::raise(SIGTERM);
+  }
   zkr::result<void> end = zkr::error(what == "fails" ? zkr::errc::io_error : zkr::errc::cancelled, "run");
   if (what == "throws_cancelled") end.value();
   return end;
@@ -45,8 +52,9 @@ zkr::result<void> serve(const std::string& what, const std::stop_token& stop) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  const std::string what = argc == 2 ? argv[1] : "";
-  const int status = zkr::run_service([&](const std::stop_token& stop) { return serve(what, stop); });
+  const std::string what = argc >= 2 ? argv[1] : "";
+  const auto run = argc == 3 ? zkr::run_job : zkr::run_service;
+  const int status = run([&](const std::stop_token& stop) { return serve(what, stop); });
   std::cout << "returned" << std::endl;
   if (what == "copy") (void)std::raise(SIGTERM);
   await_line();

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Tests of run_service. Usage: service_test.py ZKR SERVICE_PROGRAM SLOW_PRIMARY
+"""Tests of run_service and run_job. Usage: service_test.py ZKR SERVICE_PROGRAM SLOW_PRIMARY
 
 SLOW_PRIMARY is the guide's primary, with slow_step.hpp in its step."""
 
@@ -28,11 +28,22 @@ class services(tool_test):
 
     def test_a_signal_is_a_success_unless_the_service_then_fails(self):
         for what, number, status in (("plain", signal.SIGTERM, 0), ("plain", signal.SIGINT, 0), ("throws_cancelled", signal.SIGTERM, 0),
-                                     ("copy", signal.SIGTERM, 0), ("fails", signal.SIGTERM, 1)):
+                                     ("copy", signal.SIGTERM, 0), ("repeats", signal.SIGTERM, 0), ("fails", signal.SIGTERM, 1)):
             with self.subTest(what):
                 service = self.ready(PROGRAM, what)
                 service.send(number)
                 self.assertEqual((service.wait(), "io_error" in service.err()), (status, status == 1))
+
+    def test_a_job_succeeds_after_a_signal_only_if_it_completes(self):
+        for what, number, status, message in (("plain", signal.SIGTERM, 143, "cancelled"), ("plain", signal.SIGINT, 130, "cancelled"),
+                                              ("throws_cancelled", signal.SIGTERM, 143, "cancelled"), ("repeats", signal.SIGINT, 130, "cancelled"),
+                                              ("completes", signal.SIGTERM, 0, "^$"), ("fails", signal.SIGTERM, 1, "io_error")):
+            with self.subTest(what):
+                job = self.ready(PROGRAM, what, "job")
+                job.send(number)
+                self.assertEqual(job.wait(), status)
+                self.assertRegex(job.err(), message)
+        self.assertEqual(self.start(PROGRAM, "cancelled", "job").wait(), 1)
 
     def test_the_status_without_a_signal(self):
         for what, status, message in (("succeeds", 0, "^$"), ("cancelled", 1, "cancelled"),
@@ -48,11 +59,11 @@ class services(tool_test):
         self.assertEqual((service.wait(), service.err()), (0, ""))
 
     @needs_plain_signals
-    def test_a_later_signal_ends_a_service_that_hangs(self):
-        service = self.with_input(PROGRAM, "hangs")
+    def test_a_later_ctrl_c_ends_a_service_that_hangs(self):
+        service = self.with_input("env", "--default-signal=INT", PROGRAM, "hangs")
         wait_until(lambda: "ready" in service.out(), "the service")
-        wait_until(lambda: service.send(signal.SIGTERM) or not service.running(), "its end")
-        self.assertEqual(service.wait(), -signal.SIGTERM)
+        wait_until(lambda: service.send(signal.SIGINT) or not service.running(), "its end")
+        self.assertEqual(service.wait(), -signal.SIGINT)
 
     def test_an_ignored_signal_stays_ignored_and_a_blocked_one_is_handled(self):
         service = self.ready("env", "--ignore-signal=INT", "--block-signal=TERM", PROGRAM, "plain")

@@ -1,6 +1,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <atomic>
 #include <mutex>
 #include <stdexcept>
@@ -173,6 +174,14 @@ TEST_F(observed, samples) {
     options.observer = std::make_shared<stderr_observer>(log_level::error);
     EXPECT_TRUE(client::connect(options));
   }
+  const auto lines = std::make_shared<notes::list<std::string>>();
+  const auto write_log = [lines](int /*severity*/, std::string_view line) { lines->add(std::string(line)); };
+  // sample logger
+  const auto log = [=](zkr::log_level level, std::string_view line) { write_log(static_cast<int>(level), line); };
+  zkr::client_options logging{.hosts = hosts, .observer = zkr::log_observer(log)};
+  // end
+  EXPECT_TRUE(client::connect(logging));
+  EXPECT_THAT(lines->all(), Contains(HasSubstr("event=session state=connected")));
   // sample own
   struct lease_alarm final : zkr::observer {
     std::atomic<int> alarms = 0;
@@ -188,7 +197,30 @@ TEST_F(observed, samples) {
   zkr::client_options options{.hosts = hosts, .observer = zkr::prometheus_observer(registry, {{"client", "worker"}})};
   // end
   EXPECT_TRUE(client::connect(options));
+  // sample both
+  options.observer = zkr::prometheus_observer(registry, {}, zkr::log_observer(log));
+  // end
+  EXPECT_TRUE(client::connect(options));
 #endif
+}
+
+TEST_F(observed, a_logger_gets_the_lines_of_its_levels) {
+  notes::list<std::string> lines;
+  const auto log = [&](log_level level, std::string_view line) {
+    lines.add((level == log_level::warning ? "warning " : "other ") + std::string(line));
+  };
+  const auto logging = log_observer(log, log_level::warning);
+  ::testing::internal::CaptureStderr();
+  logging->on_session({.state = session_state::connected});
+  logging->on_background_error(error(errc::no_node));
+  logging->on_callback_exception("x\ny");
+  EXPECT_EQ(::testing::internal::GetCapturedStderr(), "");
+  EXPECT_THAT(lines.all(), ElementsAre(::testing::StartsWith("warning event=background_error error=no_node "),
+                                       "other event=callback_exception text=\"x\\x0ay\""));
+
+  ::testing::internal::CaptureStderr();
+  log_observer({})->on_background_error(error(errc::no_node));
+  EXPECT_THAT(::testing::internal::GetCapturedStderr(), HasSubstr(" warn event=background_error "));
 }
 
 TEST_F(observed, standard_error_gets_a_line_each) {
@@ -245,11 +277,41 @@ TEST_F(observed, prometheus_gets_all_of_it) {
         "zkr_operations_in_flight{client=\"one\"} 0\n", "zkr_operations_waiting{client=\"one\"} 0\n",
         "zkr_connected{client=\"one\"} 1\n", "zkr_sessions_total{client=\"one\"} 1\n",
         "zkr_reconnects_total{client=\"one\"} 1\n",
-        "zkr_disconnects_total{client=\"one\",cause=\"connection_loss\"} 1\n",
+        "zkr_disconnects_total{cause=\"connection_loss\",client=\"one\"} 1\n",
         "zkr_watch_lag_seconds_count{client=\"one\"} 1\n", "zkr_grants_total{client=\"one\"} 1\n",
         "zkr_grants_held{client=\"one\"} 0\n"}) {
     EXPECT_TRUE(eventually([&] { return text().find(line) != std::string::npos; }, 5s)) << line << text();
   }
+}
+
+TEST_F(observed, prometheus_passes_the_events_on) {
+  client zk = connect(prometheus_observer(nullptr, {}, seen), 1s * time_factor());
+  const auto lead = leader_election(zk, {.path = "/e"}).campaign().value();
+  EXPECT_TRUE(eventually([&] { return !seen->leases.all().empty(); }));
+  EXPECT_FALSE(seen->sessions.all().empty() || seen->operations.all().empty() || seen->loads.all().empty());
+}
+
+TEST_F(observed, prometheus_prints_errors_unless_it_has_a_next_observer) {
+  const auto printed_by = [](const std::shared_ptr<observer>& one) {
+    ::testing::internal::CaptureStderr();
+    one->on_session({.state = session_state::lost});
+    for (int n = 0; n < 3; ++n) one->on_background_error(error(errc::no_node));
+    one->on_callback_exception("broken");
+    return ::testing::internal::GetCapturedStderr();
+  };
+  const auto text = printed_by(prometheus_observer(nullptr));
+  EXPECT_THAT(text, ::testing::AllOf(HasSubstr("error=no_node"), HasSubstr("text=broken")));
+  EXPECT_EQ(std::count(text.begin(), text.end(), '\n'), 2) << "a repeated error is printed once: " << text;
+  EXPECT_EQ(printed_by(prometheus_observer(nullptr, {}, seen)), "");
+}
+
+TEST(prometheus_labels, tell_the_clients_of_one_registry_apart) {
+  const auto registry = std::make_shared<::prometheus::Registry>();
+  for (const auto* name : {"one", "two", "two"})
+    prometheus_observer(registry, {{"client", name}})->on_grant("/e", 1, true);
+  const auto text = ::prometheus::TextSerializer().Serialize(registry->Collect());
+  EXPECT_THAT(text, HasSubstr("zkr_grants_total{client=\"one\"} 1\n"));
+  EXPECT_THAT(text, HasSubstr("zkr_grants_total{client=\"two\"} 2\n"));
 }
 
 TEST(prometheus_labels, that_would_throw_later_throw_at_once) {

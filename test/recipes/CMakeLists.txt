@@ -240,6 +240,7 @@ zkr_add_test(
   semaphore/semaphore_samples_test.cpp
   common/small_samples_test.cpp
   common/registration_samples_test.cpp
+  common/service_samples_test.cpp
   LIBS
   zkrecipes
   zkrecipes_server)
@@ -280,6 +281,15 @@ if(TARGET bench_crowd AND TARGET zkr AND NOT ZKRECIPES_SANITIZE)
   set_tests_properties(recipes.crowd PROPERTIES LABELS recipes PROCESSORS 2 COST 20 TIMEOUT 900
                                                 ENVIRONMENT "ZKR_BENCH_BUILD=${PROJECT_BINARY_DIR};ZKRECIPES_TRANSPORT=native")
 endif()
+
+# The threads and the programs around a term.
+zkr_add_test(
+  recipes_service
+  common/around_terms_test.cpp
+  common/single_runs_test.cpp
+  LIBS
+  zkrecipes
+  zkrecipes_server)
 
 # With the faults that only the bundled server can be told to make.
 zkr_add_test(

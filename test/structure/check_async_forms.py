@@ -15,8 +15,10 @@ from pathlib import Path
 SKIPPED = ("testing/", "server", "faults.hpp")
 # These loops call a function that blocks. Their asynchronous form is a loop over async_take, async_start_next or async_join.
 LOOPS = {("recipes/work_queue.hpp", "run"), ("recipes/scheduled_job.hpp", "run"), ("recipes/partition_group.hpp", "run")}
-# The asynchronous form of this sleep is timer::async_wait_for with the token at_risk().
-SLEEPS = {("grant.hpp", "go_on")}
+# These call such a function once. Their asynchronous forms are async_acquire and async_start_due.
+SINGLE_RUNS = {("recipes/mutex.hpp", "run"), ("recipes/scheduled_job.hpp", "run_due")}
+# The asynchronous forms of these sleeps are timer::async_wait_for with the token at_risk(), and the handler of a view.
+SLEEPS = {("grant.hpp", "go_on"), ("wakeup.hpp", "wait")}
 FUNCTION = re.compile(r"(?P<comment>(?:^ *///.*\n)+)(?P<head>^[^/;(){}]*?)\b(?P<name>\w+)\((?P<rest>(?:[^;{]|\{\})*)", re.MULTILINE)
 CLASS = re.compile(r"^(?:class|struct) [^;{]*\{\n.*?^\};", re.MULTILINE | re.DOTALL)
 
@@ -43,7 +45,7 @@ def main() -> int:
         for scope in scopes(path.read_text(encoding="utf-8")):
             for name in blocking_functions(scope):
                 count += 1
-                if (header, name) not in LOOPS | SLEEPS and not re.search(rf"\bvoid async_{name}\(", scope):
+                if (header, name) not in LOOPS | SINGLE_RUNS | SLEEPS and not re.search(rf"\bvoid async_{name}\(", scope):
                     missing.append(f"{header}: {name} blocks, but there is no async_{name}")
     print("\n".join(missing) or f"{count} blocking functions have an async_ form")
     return 1 if missing or count == 0 else 0

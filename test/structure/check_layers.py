@@ -125,6 +125,7 @@ PUBLIC_HEADERS = {
     "client_options.hpp": "client",
     "create_options.hpp": "client",
     "grant.hpp": "client",
+    "grant_slot.hpp": "client",
     "node.hpp": "client",
     "observer.hpp": "client",
     "operations.hpp": "client",

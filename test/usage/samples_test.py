@@ -62,12 +62,22 @@ LAST_OUTPUT = {
     "examples/coroutine_election.cpp": r"fencing token \d+\n",
     "examples/leader.cpp": r"fencing token \d+\n",
     "examples/primary.cpp": r"fencing token \d+\n",
+    "examples/primary_client.cpp": r"the primary is .*\n",
+}
+# These examples read the server's address from the environment.
+ENVIRONMENT = {
+    "examples/cron_job.cpp": {},
+    "examples/job.cpp": {},
+    "examples/login.cpp": {"ZKR_AUTH": "digest:ann:secret"},
+    "examples/primary_client.cpp": {},
 }
 
 
 def samples_of_the_manual():
     pages = [ROOT / "README.md", *(ROOT / "docs").rglob("*.md")]
     found = {block["sample"] for page in pages for block in BLOCK.finditer(page.read_text(encoding="utf-8"))}
+    # An example runs as a whole, however many excerpts it has.
+    found = {sample.split(" ")[0] if sample.startswith("examples/") else sample for sample in found}
     return sorted(sample for sample in found if sample.split(" ")[0] not in ELSEWHERE)
 
 
@@ -104,8 +114,8 @@ class samples(tool_test):
         else:
             self.succeeds("create", "--parents", chroot + path, *([data] if data else []))
         program = PROGRAMS["example_" + Path(sample.split(" ")[0]).stem]
-        if sample == "examples/login.cpp":
-            return [program], {"ZKR_SERVERS": self.servers + chroot, "ZKR_AUTH": "digest:ann:secret"}
+        if sample in ENVIRONMENT:
+            return [program], {"ZKR_SERVERS": self.servers + chroot} | ENVIRONMENT[sample]
         return [program, self.servers + chroot, *(word.format(folder=self.folder) for word in ARGUMENTS.get(sample, []))], {}
 
     def run_with_changes(self, command, environment, changes, last_output=None):

@@ -13,7 +13,7 @@
 
 namespace zkr {
 
-/// How a piece of work has ended. See work_queue::run(), scheduled_job::run() and partition_group::run().
+/// How a piece of work has ended. See mutex::run(), work_queue::run(), scheduled_job::run() and partition_group::run().
 enum class work_outcome : std::uint8_t {
   done,     ///< The work is complete, even if the loop was stopped meanwhile.
   stopped,  ///< The work has ended early, because the loop was stopped or the grant was at risk.
@@ -22,7 +22,7 @@ enum class work_outcome : std::uint8_t {
 
 /// The function of a `run` loop: a move-only wrapper for a callable that takes a `Grant&`, and returns a work_outcome or a
 /// `result<work_outcome>`. The loop treats a returned error like an exception, but passes it to
-/// observer::on_background_error().
+/// observer::on_background_error(). mutex::run() and scheduled_job::run_due() report neither, and return the message instead.
 ///
 /// Any other callable is a compiler error, because the loop could not tell finished work from work that has failed or was
 /// cut short.

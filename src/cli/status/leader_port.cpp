@@ -26,11 +26,6 @@ void leader_port::set_candidate(const client* candidate) {
   candidate_ = candidate;
 }
 
-void leader_port::set_leadership(const grant* leadership) {
-  const std::scoped_lock lock(mutex_);
-  leadership_ = leadership;
-}
-
 http_answer leader_port::answer(const http_request& request) {
   const auto reply = [](int status, const char* text) {
     return http_answer{status, "text/plain", text, {{"Allow", "GET, HEAD, OPTIONS"}, {"Cache-Control", "no-store"}}};
@@ -38,9 +33,9 @@ http_answer leader_port::answer(const http_request& request) {
   if (request.path != "/leader" && request.path != "/ready") return reply(404, "use /leader or /ready\n");
   if (request.method != "GET" && request.method != "HEAD" && request.method != "OPTIONS")
     return reply(405, "use GET\n");
-  const std::scoped_lock lock(mutex_);
-  const bool leads = leadership_ != nullptr && leadership_->held();
+  const bool leads = leadership_.get() != nullptr;
   if (request.path == "/leader") return leads ? reply(200, "leader\n") : reply(503, "not the leader\n");
+  const std::scoped_lock lock(mutex_);
   const bool is_ready = candidate_ != nullptr && (leads || candidate_->session().state == session_state::connected);
   return is_ready ? reply(200, "ready\n") : reply(503, "not a candidate\n");
 }

@@ -4,7 +4,7 @@
 
 #include "cli/common/http.hpp"
 #include "zkrecipes/client.hpp"
-#include "zkrecipes/grant.hpp"
+#include "zkrecipes/grant_slot.hpp"
 
 namespace zkr::cli {
 
@@ -21,16 +21,17 @@ struct listen_address {
 class leader_port {
  public:
   [[nodiscard]] result<void> open(const listen_address& at);
-  /// Each argument must stay valid until the next call. Null means that the process is no candidate, or no leader.
+  /// The client must stay valid until the next call. Null means that the process is no candidate.
   void set_candidate(const client* candidate);
-  void set_leadership(const grant* leadership);
+  /// An empty grant means that the process does not lead.
+  void set_leadership(const grant& leadership) { leadership_.set(leadership); }
 
  private:
   [[nodiscard]] http_answer answer(const http_request& request);
 
-  std::mutex mutex_;  ///< Guards the two pointers. It is never held during I/O.
+  std::mutex mutex_;  ///< Guards `candidate_`. It is never held during I/O.
   const client* candidate_ = nullptr;
-  const grant* leadership_ = nullptr;
+  grant_slot leadership_;
   std::unique_ptr<http_server> server_;
 };
 

@@ -76,7 +76,8 @@ bool is_leaders_decision(errc code) noexcept {
     case errc::no_chroot:
     case errc::ownership_lost:
     case errc::resolve_failed:
-    case errc::io_error: break;
+    case errc::io_error:
+    case errc::work_failed: break;
   }
   return false;
 }

@@ -1,8 +1,10 @@
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "sim/one_client.hpp"
 #include "zkrecipes/recipes/claim_election.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
+#include "zkrecipes/recipes/partition_group.hpp"
 #include "zkrecipes/recipes/work_queue.hpp"
 
 // What a holder learns from its grant: why it ends, how much time is left, and its epoch.
@@ -11,12 +13,26 @@ namespace {
 
 using namespace std::chrono_literals;
 
+/// Collects the causes in the reports of lost terms.
+struct loss_reports final : observer {
+  std::vector<std::string> causes;
+  void on_background_error(const error& problem) override {
+    const std::string start = "the term is lost or at risk; cause: ";
+    if (problem.code() == errc::ownership_lost && problem.detail().starts_with(start))
+      causes.push_back(problem.detail().substr(start.size()));
+  }
+};
+
 struct grant_causes : ::testing::Test {
+  std::shared_ptr<loss_reports> reports = std::make_shared<loss_reports>();
   simulation world{{.tick_time = 1s, .users = {{"bob", "secret"}}}};
   simulation::process& process = world.add_process();
-  client zk =
-      process.connect({.session_timeout = 10s, .login = login_options{"bob", "secret"}, .default_acl = open_acl()})
-          .value();
+  client zk = process
+                  .connect({.session_timeout = 10s,
+                            .login = login_options{"bob", "secret"},
+                            .observer = reports,
+                            .default_acl = open_acl()})
+                  .value();
   client other = world.add_process().connect().value();
   std::stop_source stop;
   leadership lead;
@@ -212,6 +228,73 @@ TEST_F(grant_causes, a_rejected_login_is_an_error) {
   world.fail_logins(process, login_failure::rejected);
   world.drop_connections(process);
   EXPECT_EQ(cause_at(lead.lost()), grant_cause::error);
+}
+
+using lost_terms = grant_causes;
+using ::testing::ElementsAre;
+
+TEST_F(lost_terms, are_reported_once_each_even_if_they_are_never_released) {
+  run();
+  process.cut();
+  world.run_for(30s);
+  EXPECT_THAT(reports->causes, ElementsAre("server"));
+  process.heal();
+  lead = {};
+  ASSERT_TRUE(world.run_until([&] { return lead.held(); }));
+  delete_znode();
+  world.run_for(30s);
+  EXPECT_THAT(reports->causes, ElementsAre("server", "taken_away"));
+}
+
+TEST_F(lost_terms, are_reported_if_the_holder_notices_the_end_before_any_warning) {
+  const watchdog health(zk, 1min, watchdog_scope::always);
+  run(claim_election(zk, {.path = "/e", .health = health}));
+  health.fail();
+  lead = {};
+  world.run_for(30s);
+  EXPECT_THAT(reports->causes, ElementsAre("health_check"));
+}
+
+TEST_F(lost_terms, are_reported_if_they_are_lost_during_a_handoff) {
+  run(leader_election(zk, {.path = "/e", .handoff_grace = 1min}));
+  hand_off();
+  ASSERT_EQ(cause_at(lead.at_risk()), grant_cause::handoff);
+  delete_znode();
+  ASSERT_EQ(cause_at(lead.lost()), grant_cause::taken_away);
+  lead = {};
+  EXPECT_THAT(reports->causes, ElementsAre("taken_away"));
+}
+
+TEST_F(lost_terms, do_not_include_a_resignation_a_handoff_a_stop_or_a_close) {
+  const auto release_and_lead_again = [&] {
+    lead = {};
+    return world.run_until([&] { return lead.held(); });
+  };
+  run(leader_election(zk, {.path = "/e", .handoff_grace = 2s}));
+  ASSERT_TRUE(release_and_lead_again());
+  hand_off();
+  ASSERT_EQ(cause_at(lead.lost()), grant_cause::handoff);
+  ASSERT_TRUE(release_and_lead_again());
+  stop.request_stop();
+  ASSERT_EQ(cause_at(lead.lost()), grant_cause::signal);
+  lead = {};
+  stop = {};
+  run();
+  zk.async_close({});
+  ASSERT_EQ(cause_at(lead.lost()), grant_cause::finished);
+  lead = {};
+  EXPECT_THAT(reports->causes, ElementsAre());
+}
+
+TEST_F(lost_terms, do_not_include_those_of_the_planner_of_a_partition_group) {
+  partition_group group(zk, {.path = "/g", .id = "a", .initial_count = 1});
+  partition owned;
+  group.async_join({.on_assigned = [&](partition given) { owned = std::move(given); }}, {});
+  ASSERT_TRUE(world.run_until([&] { return owned.held(); }));
+  process.cut();
+  world.run_for(30s);
+  EXPECT_FALSE(owned.held());
+  EXPECT_THAT(reports->causes, ElementsAre());
 }
 
 using leadership_epoch = grant_causes;

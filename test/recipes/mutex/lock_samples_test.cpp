@@ -24,21 +24,27 @@ struct LockSamples : ::testing::Test {
 
 TEST_F(LockSamples, lock) {
   int files = 0;
-  const auto convert_next_file = [&](zkr::duration) { return ++files < 3; };
+  const auto has_files = [&] { return files < 3; };
+  const auto convert_next_file = [&] { ++files; };
+  const std::stop_token stop;
 
   // sample lock
-  zkr::mutex mutex(client, {.path = "/app/convert", .id = "host-1"});
+  zkr::mutex mutex(client, {.path = "/locks/convert"});
+  zkr::held_lock lock = mutex.acquire({.timeout = 1min, .stop = stop}).value();  // throws if the wait ends
 
-  auto lock = mutex.acquire({.timeout = 1min});
-  if (!lock) {
-    std::cerr << "no lock: " << lock.error().message() << '\n';
-  } else {
-    while (lock->go_on() && convert_next_file(lock->remaining())) {
-    }
-    if (auto verdict = lock->release({}); !verdict) std::cerr << "lost it: " << verdict.error().message() << '\n';
-  }
+  while (lock.go_on() && !stop.stop_requested() && has_files()) convert_next_file();
+  if (!lock.release()) std::cerr << "the lock was lost, so another process may have started\n";
   // end
   EXPECT_EQ(files, 3);
+}
+
+TEST_F(LockSamples, temporary) {
+  const std::string order_id = "17";
+
+  // sample temporary
+  zkr::mutex mutex(client, {.path = "/orders/" + order_id, .temporary_path = true});
+  // end
+  EXPECT_EQ(mutex.acquire().value().path().rfind("/orders/17/", 0), 0U);
 }
 
 TEST_F(LockSamples, only_while) {
@@ -60,15 +66,17 @@ TEST_F(LockSamples, only_while) {
 TEST_F(LockSamples, tries) {
   zkr::mutex mutex(client, {.path = "/app/convert", .id = "host-1"});
   const auto other = mutex.acquire().value();
-  bool skipped = false;
+  bool has_converted = false;
+  const auto convert_next_file = [&] { has_converted = true; };
 
   // sample try
-  auto lock = mutex.try_acquire();
-  if (lock.has_value() && !*lock) {
-    skipped = true;  // somebody else has it
+  if (auto lock = mutex.try_acquire().value()) {
+    convert_next_file();
+  } else {
+    std::cout << "another process is converting\n";
   }
   // end
-  EXPECT_TRUE(skipped);
+  EXPECT_FALSE(has_converted);
 }
 
 TEST_F(LockSamples, shared) {

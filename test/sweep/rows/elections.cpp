@@ -4,6 +4,7 @@
 
 #include "recipes/leader_election/pause_layout.hpp"
 #include "sweep/rows/rows.hpp"
+#include "zkrecipes/grant_slot.hpp"
 #include "zkrecipes/recipes/claim_election.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
 
@@ -42,7 +43,12 @@ struct verbs {
       const auto stop = p.keep(running{}).stop->get_token();
       const auto lead = [&p, stop](leadership term) {
         if (stop.stop_requested()) return;
-        p.hold(p.keep(std::move(term)), lock_path);
+        auto& kept = p.keep(std::move(term));
+        p.hold(kept, lock_path);
+        const auto slot = std::make_shared<grant_slot>();
+        slot->set(kept);
+        p.eventually("the slot shows the term while it is held",
+                     [slot, &kept] { return !slot->get() == !kept.held(); });
         p.succeed();
       };
       const auto ended = [&p, stop](const result<void>& why) {
@@ -76,7 +82,15 @@ struct verbs {
         const auto* const holder = p.world.holder(lock_path);
         return holder == nullptr ? "" : holder->name;
       });
-      p.keep(of(p).observe([see](const leader_change& now) { see(now.leader ? now.leader->id : ""); }));
+      const auto last = std::make_shared<leader_change>();
+      const auto& view = p.keep(of(p).observe([see, last](const leader_change& now) {
+        *last = now;
+        see(now.leader ? now.leader->id : "");
+      }));
+      p.eventually("the view is fresh, and shows the last report", [&view, last] {
+        const auto now = view.leader();
+        return now.state == freshness::fresh && now.leader == last->leader;
+      });
     });
   }
 

@@ -16,7 +16,7 @@ TEST(error, says_what_where_and_whether_it_may_have_happened) {
 }
 
 TEST(error, every_code_has_a_name_and_a_meaning_of_its_own) {
-  for (int code = -130; code <= 14; ++code) {
+  for (int code = -130; code <= 15; ++code) {
     const auto one = static_cast<errc>(code);
     if (to_string(one) == "error") continue;
     EXPECT_FALSE(describe(one).empty()) << code;
@@ -28,7 +28,7 @@ TEST(error, every_code_has_a_name_and_a_meaning_of_its_own) {
   for (const auto code :
        {errc::timed_out, errc::cancelled, errc::closed, errc::session_lost, errc::overloaded, errc::would_deadlock,
         errc::unsupported, errc::invalid_path, errc::invalid_argument, errc::too_large, errc::no_chroot,
-        errc::ownership_lost, errc::resolve_failed, errc::io_error}) {
+        errc::ownership_lost, errc::resolve_failed, errc::io_error, errc::work_failed}) {
     EXPECT_NE(to_string(code), "error");
   }
 }

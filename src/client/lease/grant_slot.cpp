@@ -1,0 +1,39 @@
+#include "zkrecipes/grant_slot.hpp"
+
+#include <utility>
+
+#include "client/lease/grant_state.hpp"
+#include "zkrecipes/turn.hpp"
+
+// Handles that show a grant without owning it.
+namespace zkr {
+namespace {
+
+struct borrowed_grant final : grant {
+  using grant::grant;
+  ~borrowed_grant() { detail::grant_access::disown(*this); }
+};
+
+}  // namespace
+
+std::shared_ptr<const grant> detail::borrow(const grant& held) {
+  return std::make_shared<const borrowed_grant>(grant_access::state(held));
+}
+
+void grant_slot::set(const grant& held) {
+  auto& own = shown_.get();
+  const std::scoped_lock lock(own.mutex);
+  // The test is under the mutex, so that a successor cannot set its grant in between.
+  if (held.held() || !held.valid()) own.state = detail::grant_access::state(held);
+}
+
+std::shared_ptr<const grant> grant_slot::get() const {
+  auto& own = shown_.get();
+  std::unique_lock lock(own.mutex);
+  auto state = own.state.lock();
+  lock.unlock();
+  if (!state || !state->held()) return nullptr;
+  return std::make_shared<const borrowed_grant>(std::move(state));
+}
+
+}  // namespace zkr

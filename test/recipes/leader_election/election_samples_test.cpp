@@ -5,6 +5,7 @@
 #include "zkrecipes/recipes/claim_election.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
 #include "zkrecipes/server.hpp"
+#include "zkrecipes/wakeup.hpp"
 
 // The samples of docs/recipes/leader_election.md and docs/recipes/claim_election.md: what stands between "// sample x" and "// end".
 // check_samples.py compares them.
@@ -71,13 +72,25 @@ TEST_F(ElectionSamples, watchdog) {
 TEST_F(ElectionSamples, observe) {
   const auto lead = zkr::leader_election(client, {.path = "/mailer/election", .id = "host-1:8080"}).campaign().value();
 
+  std::stop_source stopping;
+  const std::stop_token stop = stopping.get_token();
+  std::string address;
+  const auto connect_to = [&](const std::string& id) {
+    address = id;
+    stopping.request_stop();
+  };
+
   // sample observe
   zkr::leader_election election(client, {.path = "/mailer/election"});
+  zkr::wakeup changed;
+  const zkr::leader_view view = election.observe(changed);
 
-  const zkr::subscription following = election.observe(
-      [](const zkr::leader_change& now) { std::cout << (now.leader ? now.leader->id : "no leader") << '\n'; });
+  while (changed.wait({.stop = stop})) {           // returns at the start, and after each change
+    const zkr::leader_change now = view.leader();  // reads memory
+    if (now.state == zkr::freshness::fresh && now.leader) connect_to(now.leader->id);
+  }
   // end
-  EXPECT_EQ(election.participants().value().at(0).id, "host-1:8080");
+  EXPECT_EQ(address, "host-1:8080");
 }
 
 TEST_F(ElectionSamples, set_data) {

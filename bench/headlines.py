@@ -26,7 +26,8 @@ def table(pages: Pages) -> str:
          "[`close_on_crash`](docs/operating/failover.md) is set, and only the process dies. If its whole container dies, the next row applies."],
         ["replace a leader whose host is cut off", *both("failover", "partition, counted from its start", MILLISECONDS),
          timeout],
-        ["replace it on a tuned ensemble", rounded(row("host-failure-price", "4 s")["failover"], SECONDS), "",
-         "The session timeout is 4 s, which needs [a short tick](docs/operating/fast_failover.md)."],
+        ["replace it quickly, on the same servers",
+         *(rounded(row("host-failure-takeover", title)["failover"], SECONDS) for title in ("`takeover_after` 2 s", "Curator, session timeout 4 s")),
+         "[`takeover_after`](docs/operating/fast_failover.md) is 2 s. Curator has the shortest session timeout that the servers allow."],
         ["acquire and release a free lock", *both("distance", "acquire and release, uncontended", MICROSECONDS), network],
         ["pass a lock on among 16 contenders", *both("distance", "lock handoff, 16 contenders", MICROSECONDS), network]])

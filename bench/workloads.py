@@ -55,7 +55,8 @@ class Case:
 
 def cases() -> Iterator[Case]:
     for operation, distance, short, conf in itertools.product(LOCKING + PIPELINED, DISTANCES_MS, (False, True), (True, False)):
-        yield Case(operation, "", distance, short, conf)
+        if conf or not short or operation not in LOCKING:  # On an ensemble, a lock with a short session needs conf.
+            yield Case(operation, "", distance, short, conf)
     # To save time, the trees meet only the easiest and the hardest pair of session and server.
     for operation, tree, distance, short in itertools.product(WALKING, TREES, DISTANCES_MS, (False, True)):
         yield Case(operation, tree, distance, short, not short)

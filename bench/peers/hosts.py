@@ -1,18 +1,21 @@
 """The processes of bench/host-failure and bench/server-restart. Each server and each candidate has a network namespace of its own."""
 
+import contextlib
 import dataclasses
 import itertools
 import json
 import math
+import os
 import pathlib
 import re
 import shutil
+import signal
 import socket
 import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any, TypeVar
 
 from elections import ENVIRONMENT
@@ -66,6 +69,19 @@ class ZooKeeper:
         if self.control("stop", host).wait() or self.control("start", host).wait():
             sys.exit(f"the server {host.address} did not restart")
         wait_until(self.leader, "a ZooKeeper leader", 0.2)
+
+    @contextlib.contextmanager
+    def stalled(self, host: Host) -> Iterator[None]:
+        """Stops a server's process, and afterwards waits until all servers have caught up."""
+        def zxids() -> list[int]:
+            return [int("".join(re.findall(r"Zxid: (\w+)", self.ask(one, "srvr"))) or "-1", 16) for one in self.hosts]
+
+        pid = int((self.directory / f"member-{self.hosts.index(host) + 1}/pid").read_text().split()[0])
+        os.kill(pid, signal.SIGSTOP)
+        yield
+        os.kill(pid, signal.SIGCONT)
+        newest = max(zxids())
+        wait_until(lambda: min(zxids()) > newest, "the servers to catch up", 0.2)
 
     def addresses(self, without: Host | None = None) -> str:
         return ",".join(f"{host.address}:{port}" for host, port in self.ports.items() if host is not without)

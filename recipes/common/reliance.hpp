@@ -56,6 +56,7 @@ struct reliance {
 
 // Each of these is defined beside the names and formats that it knows.
 [[nodiscard]] std::optional<reliance> pause_reliance(const znode_question& asked);
+[[nodiscard]] std::optional<reliance> lease_record_reliance(const znode_question& asked);
 [[nodiscard]] std::optional<reliance> contender_reliance(const znode_question& asked);
 [[nodiscard]] std::optional<reliance> claim_election_reliance(const znode_question& asked);
 [[nodiscard]] std::optional<reliance> work_queue_reliance(const znode_question& asked);
@@ -64,8 +65,9 @@ struct reliance {
 
 /// Returns nothing if the action harms no recipe. test/cli/reliance_test.py has the table of all answers.
 [[nodiscard]] inline std::optional<reliance> who_relies(const znode_question& asked) {
-  for (const auto layout : std::array{pause_reliance, contender_reliance, claim_election_reliance, work_queue_reliance,
-                                      partition_group_reliance, config_store_reliance}) {
+  for (const auto layout :
+       std::array{pause_reliance, lease_record_reliance, contender_reliance, claim_election_reliance,
+                  work_queue_reliance, partition_group_reliance, config_store_reliance}) {
     if (auto answer = layout(asked)) return answer;
   }
   return std::nullopt;

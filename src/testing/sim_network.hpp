@@ -32,6 +32,7 @@ class sim_peer {
 class sim_network {
  public:
   explicit sim_network(sim_world& world) : world_(world) {}
+  [[nodiscard]] duration tick_time() const noexcept { return world_.rules.tick_time; }
 
   /// Servers are named by the order in which they come, from 0; they outlive the network's last call.
   void add(sim_server& one) { servers_.push_back({&one, {}}); }

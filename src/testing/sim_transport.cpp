@@ -36,8 +36,10 @@ class sim_stream final : public wire::stream, public sim_peer, public std::enabl
     return {bytes, over_ && bytes == 0};
   }
   progress write(std::string_view bytes) override {
-    if (bytes.size() == 4) over_ = true;  // the simulated servers have no four-letter commands
+    if (bytes.size() == 4) over_ = true;  // The simulated servers have only one four-letter command.
     if (over_) received_.clear();         // A closed socket answers with a reset, and drops what it has not delivered.
+    if (bytes == "conf")
+      received_ = "\ntickTime=" + std::to_string(network_.tick_time() / std::chrono::milliseconds(1));
     auto rest = bytes;
     for (auto next = wire::split_frame(rest, bytes.size()); next.status == wire::frame_status::complete;
          next = wire::split_frame(rest, bytes.size())) {

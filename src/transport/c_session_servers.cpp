@@ -104,8 +104,9 @@ bool c_session::leave_server() {
 // With delivery_ held, after a disconnect. The library would wait for a silent server until the lease has run out.
 void c_session::limit_attempt(const session_event& loss) {
   const auto now = clock_.now();
-  const auto until = now + attempts::limit_of_holder(now - loss.at, negotiated_timeout_);
-  if (muted_ || until >= sink_.lease_ends()) return;
+  if (muted_) return;
+  const auto until = now + attempts::limit_of_holder(now - loss.at, std::min(negotiated_timeout_, sink_.pace()));
+  if (until >= sink_.lease_ends()) return;
   clock_.schedule(until, [weak = weak_from_this(), loss] {
     const auto self = weak.lock();
     if (!self) return;

@@ -100,7 +100,8 @@ class native_session final : public std::enable_shared_from_this<native_session>
   // native_session.cpp. All but the first two run on the scheduler's thread.
   void enter(phase next);
   void detach_sink();
-  [[nodiscard]] time_point lease_ends();
+  /// Also passes sink::pace() on to the search.
+  time_point lease_ends();
   void log(int level, const std::string& line);
   void notify(notice what, const std::string& line);
   void log_lookup_problems(const std::vector<std::string>& problems);

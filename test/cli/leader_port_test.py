@@ -8,7 +8,7 @@ import socket
 import unittest
 
 from servers import reserve_port
-from tool import FACTOR, SESSION_MS, TICK_MS, TOOL, stopped, tool_test, wait_until
+from tool import FACTOR, SESSION_MS, TOOL, stopped, tool_test, wait_until
 
 
 def send(port, path, method="GET"):
@@ -87,12 +87,10 @@ class leader_port(tool_test):
     def test_elect_reports_another_session_timeout(self):
         self.assertIn(b"instead of 1h", self.zkr("--session-timeout", "1h", "elect", "/e", "--", "true").stderr)
 
-    def test_doctor_estimates_the_failover(self):
+    def test_doctor_advises_a_time_for_takeovers(self):
         found = json.loads(self.succeeds("doctor", "--failover", "--json"))["failover"]
-        bounds = {"tickTime": 8 * TICK_MS * FACTOR, "the write latency": 25 * found["write_ms"]}
         self.assertGreater(found["write_ms"], 0)
-        self.assertAlmostEqual(found["session_timeout_ms"], max(bounds.values()), delta=1)
-        self.assertEqual(found["limited_by"], max(bounds, key=bounds.get))
+        self.assertAlmostEqual(found["takeover_after_ms"], max(2000, 20 * found["write_ms"] + 500), delta=500)
 
 
 if __name__ == "__main__":

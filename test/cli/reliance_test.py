@@ -34,6 +34,8 @@ TABLE = [
     (["shared_mutex"], "shared_lock", HOLDER),
     (["semaphore"], "permit", HOLDER),
     (["leader_election"], "leader", HOLDER),
+    (["leader_election"], "lease_record", "R ++ RR RR ?  RRRR  +++"),
+    (["leader_election"], "stale_lease_record", "+ ++ ++ ++ +  ++++  +++"),
     (["leader_election"], "pause_flag", "R R+ RR RR -  RRR-  ---"),
     (["leader_election"], "pause_record", "R R+ RR RR -  RRR-  ---"),
     (["claim_election"], "claim_leader", HOLDER),
@@ -96,6 +98,17 @@ class scenes(tool_test):
     def leader(self, path):
         self.hold("elect", path)
         return self.child(path)
+
+    def lease_record(self, path):
+        """The leader rewrites the record with the same data."""
+        self.hold("elect", path, "--takeover-after", "1h")
+        wait_until(lambda: self.client.get(path)[0], "the lease record")
+        return path
+
+    def stale_lease_record(self, path):
+        self.lease_record(path)
+        self.stop_processes()
+        return path
 
     def pause_flag(self, path):
         self.succeeds("elect", path, "--", TOOL, "pause", path, "--for", "1h")

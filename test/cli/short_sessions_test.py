@@ -57,16 +57,13 @@ class short_sessions(local_ensemble):
                 for (ticks, transport), error in zip(cells, errors):
                     if ticks >= 2 and "connect: session_lost" in (error or ""):  # New servers can take 200 ms for their first replies.
                         error = self.outcome(tick, ticks, transport, followers)
-                    if error and ticks > 2 and allowed == "srvr":  # All cells at once can slow new servers too much for a measurement.
-                        self.assertIn("tick_time", error)
-                        error = self.outcome(tick, ticks, transport, followers)
                     print(tick, allowed, ticks, transport, (error or "no overlap").strip())
-                    # On a busy machine, the measurement can fail for a session of exactly two ticks.
-                    if ticks > 2 or (ticks == 2 and allowed == "conf"):
+                    is_hidden = allowed == "srvr" and tick * ticks < GRANTED_UNCHECKED_FROM_MS
+                    if ticks >= 2 and not is_hidden:
                         self.assertIsNone(error)
                     elif ticks < 2 and "connect: session_lost" in (error or ""):
                         pass  # such a session can expire before the client asks for the lock
-                    elif error or ticks <= 1 or allowed == "conf":
+                    else:
                         self.assertRegex(error or "granted", "session timeout.*(tickTime|lease_margin)")
 
 

@@ -23,11 +23,11 @@ class timeout_advice(operators_test):
     def configured(self, tick, sync_limit, longest, mode="leader"):
         return self.plays(srvr(mode), conf=f"tickTime={tick * 1000}\nsyncLimit={sync_limit}\nmaxSessionTimeout={longest * 1000}\n")
 
-    def with_sessions(self, conf):
+    def with_sessions(self, conf, **replies):
         """A leader that also opens sessions, of 30 s at most."""
         real = self.start(TOOL, "server", "--port", "0", "--max-session-timeout", "30s")
         address = wait_until(lambda: real.out().endswith("\n") and real.out(), "the server's address").split()[-1]
-        server = relay(address, {"srvr": srvr("leader"), "conf": conf})
+        server = relay(address, {"srvr": srvr("leader"), "conf": conf} | replies)
         threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.05}, daemon=True).start()
         self.addCleanup(server.server_close)
         self.addCleanup(server.shutdown)
@@ -86,11 +86,12 @@ class timeout_advice(operators_test):
         self.assertNotIn("hush", advice)
         self.assertEqual(uri_in(self.says("--session-timeout", "20s", "doctor", servers=[f"{server}/50%"])[1]), f"zk://{server}/50%25?session_timeout=40s")
 
-    def test_the_fastest_failover_names_its_price(self):
-        server = self.with_sessions(conf="tickTime=2000\nsyncLimit=5\nmaxSessionTimeout=40000\n")
+    def test_the_advice_for_takeovers_names_its_price(self):
+        server = self.with_sessions(conf="tickTime=2000\nsyncLimit=5\nmaxSessionTimeout=40000\n", mntr="zk_server_state\tleader\n")
         said = self.says("doctor", "--failover", servers=[server])[1]
-        self.assertNotIn("suitable", said)
-        self.assertIn("holders may lose their locks if the ZooKeeper leader stalls; to keep them, they need 38400 ms\n", said)
+        self.assertRegex(said, r"use --takeover-after \d+s\n.* MB per day")
+        self.assertIn("if the ZooKeeper leader stalls, a primary needs 25s\n", said)
+        self.assertIn("autopurge.purgeInterval=1", said)
 
     def test_a_lower_maximum_is_a_problem_only_for_a_timeout_that_was_chosen(self):
         server = self.with_sessions(conf="tickTime=1000\nsyncLimit=3\nmaxSessionTimeout=30000\n")

@@ -65,8 +65,10 @@ if(TARGET zkr)
                                                    $<TARGET_FILE:zkr>)
   add_test(NAME ensemble.pause_chaos COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/pause_chaos.py"
                                              $<TARGET_FILE:zkr> $<TARGET_FILE:lock_holder>)
+  add_test(NAME ensemble.takeover_chaos COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/takeover_chaos.py"
+                                                $<TARGET_FILE:zkr>)
   set_tests_properties(
-    ensemble.failover_chaos ensemble.kazoo_migration ensemble.pause_chaos ensemble.reservation_chaos
+    ensemble.failover_chaos ensemble.kazoo_migration ensemble.pause_chaos ensemble.reservation_chaos ensemble.takeover_chaos
     PROPERTIES LABELS ensemble SKIP_RETURN_CODE 77 TIMEOUT 600 PROCESSORS 2
                ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/test/support;ZKR_TEST_TIME_FACTOR=${ZKRECIPES_TEST_TIME_FACTOR}")
   set_tests_properties(ensemble.reservation_chaos PROPERTIES TIMEOUT 3600) # for the long form

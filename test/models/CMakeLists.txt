@@ -4,7 +4,7 @@ if(NOT ZKRECIPES_SPIN OR Python3_VERSION VERSION_LESS 3.11)
   return()
 endif()
 
-foreach(model IN ITEMS lease queue claim break outage reservation offers assignments pause)
+foreach(model IN ITEMS lease queue claim break outage reservation offers assignments pause takeover)
   add_test(NAME models.${model} COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/check_models.py" ${model})
   set_tests_properties(models.${model} PROPERTIES LABELS models COST 20 TIMEOUT 600)
 endforeach()

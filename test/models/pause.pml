@@ -17,6 +17,8 @@
  * - STRAY: the first znode of candidate 0 follows a stray with the same UUID, which that candidate ignores and deletes.
  * - BLIND: candidate 1 may not read its own znode, so it cannot watch it, and the server rejects its attempts to overtake.
  * - DEAD: candidate 1 may die while it waits behind the first znode. Its znode then stays for ever.
+ * - TAKEOVER: all candidates but an old one have `takeover_after`. One term runs out. Its leader withdraws at any later time, or its host
+ *   has failed for good. takeover.pml shows that a standby's time passes only if the record has changed or the term is over.
  *
  * A reply follows all earlier events, so a candidate reads only while its channel is empty. A znode is represented by its sequence number,
  * which also serves as its fencing token. lease.pml shows that a term ends before its owner or the server deletes its znode. */
@@ -32,7 +34,7 @@
 #define EMPTY (znode[0] + znode[1] + znode[2] == 0)
 #define HAS_OLD (OLD && znode[N - 1] != 0)
 
-mtype = { gone, own_gone, flag, children, listing, overtaking, arming, waiting, granting, leading, asked, ready, accepted };
+mtype = { gone, own_gone, flag, children, listing, overtaking, arming, waiting, granting, leading, lapsed, asked, ready, accepted };
 
 /* The transaction that overtakes: it checks `own`, and either `first` or the pause `name`, and deletes up to two znodes. */
 typedef deletion { byte own, first, name, passed[2] };
@@ -48,6 +50,11 @@ bool asked_in_pause;              /* The request was created during the present 
 byte heir;                        /* The znode that must get the next term. */
 bool heir_is_known;               /* The best candidate has seen that handoff accepted, and had no deletion in flight. */
 byte late_pause, late_pause_for, late_deletion;
+
+byte named, sighted, victim;      /* The znodes in the lease record, in a standby's copy of it, and in the takeover in flight. */
+bool is_current;                  /* The lease record has not been written since that copy was read. */
+bool has_lapsed, has_sighted;
+byte failed = N;
 
 chan events[N] = [4] of { mtype };
 byte watched[N];
@@ -207,7 +214,14 @@ end:
               (is_clear || NO_REFUSAL_IN_PAUSE) -> assert(!asked_in_pause); accepts = true }
   :: d_step { accepts -> accepts = false;
        if :: stage == ready && EXISTS(successor) -> stage = accepted; yields = true; heir = (record -> 0 : successor) :: else fi }
-  :: d_step { yields -> leaders--; withdraw() }
+  :: d_step { yields -> leaders = leaders - (state == leading); withdraw() }
+  :: d_step { TAKEOVER && state == leading && !IS_OLD(me) && (named != znode[me] || is_current) -> named = znode[me]; is_current = false }
+  :: d_step { TAKEOVER && state == leading && !has_lapsed -> has_lapsed = true; leaders--; state = lapsed }
+  :: d_step { state == lapsed -> withdraw() }
+  :: atomic { state == lapsed && named == znode[me] && !OLD ->
+       failed = me; watched[me] = 0; watches_own[me] = false; watches_flag[me] = false; watches_children[me] = false; break }
+  :: d_step { state == waiting && !IS_OLD(me) && sighted && !victim && (predecessor == sighted || (predecessor && NO_NAME_IN_RECORD)) &&
+              (!is_current || !leaders || last_token != sighted) && !NO_TAKING_OVER -> victim = predecessor }
   :: d_step { state != 0 && leaves < LEAVES -> leaves++; leaders = leaders - (state == leading); withdraw() }
      /* A reconnect loses the events on their way. The server then reports deletions before creations, whatever their order was.
       * The deletion of the predecessor may come before that of the candidate's own znode. */
@@ -308,6 +322,11 @@ end:
   do
   :: d_step { late_pause -> create_pause(late_pause, late_pause_for); late_pause = 0; late_pause_for = 0; assert(!resumed || !record) }
   :: d_step { planned[N].own -> apply(N) }
+  :: d_step { named && !sighted && (!has_sighted || (!leaders && EXISTS(named))) -> has_sighted = true; sighted = named; is_current = true }
+  :: d_step { sighted && !victim && !is_current -> sighted = 0 }
+  :: d_step { victim ->
+       for (j : 0 .. N - 1) { if :: znode[j] == victim && (is_current || NO_VERSION_IN_TAKEOVER) -> delete_znode(znode[j]) :: else fi }
+       victim = 0; sighted = 0; is_current = false }
   :: d_step { late_deletion -> delete_pause(late_deletion); late_deletion = 0; assert(!promised || record) }
   od
 }
@@ -316,7 +335,7 @@ end:
  * blocks the others only if it is first outside a pause, or is the paused ID. A pause that comes after an accepted handoff delays it. */
 active proctype at_rest() {
   timeout;
-  assert(leaders == 1 || (record -> (OLD && IS_AHEAD(N - 1, paused_for)) || IS_BLIND(paused_for) || (dead && paused_for == 1) :
+  assert(leaders == 1 || (record && paused_for == failed) || (record -> (OLD && IS_AHEAD(N - 1, paused_for)) || IS_BLIND(paused_for) || (dead && paused_for == 1) :
                                     dead && FIRST == dead));
   assert(stage == 0 || (stage == accepted && record))
 }

@@ -51,6 +51,19 @@ TEST(SemaphoreCrowd, wakes_its_waiters_in_many_runs) {
   EXPECT_GE(runs, 15);
 }
 
+TEST(TakeoverElection, has_one_leader_with_clocks_at_the_limits_of_the_guarantee) {
+  const exploration_bounds limits;
+  for (std::uint64_t seed = 1; seed < 200; seed += 2) {  // Odd seeds respect the assumptions.
+    auto schedule = draw_schedule(seed);
+    if (schedule.session_timeout < limits.least_ticks * schedule.world.tick_time) continue;
+    schedule.clock_rates.clear();
+    for (std::size_t i = 0; i < schedule.contenders; ++i)
+      schedule.clock_rates.push_back((i + seed / 2) % 2 == 0 ? limits.slowest_clock : limits.fastest_clock);
+    const auto run = play(takeover_election_subject(), schedule);
+    ASSERT_FALSE(run.violated) << seed << ' ' << run.violated->invariant << ": " << run.violated->text;
+  }
+}
+
 // ---- broken ones ----------------------------------------------------------------------------------------------------
 
 /// Reads the root at each step, and is wrong in one way.

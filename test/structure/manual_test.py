@@ -12,7 +12,7 @@ EXAMPLES = sorted((ROOT / "examples").rglob("*.?pp"))
 MOST_WORDS = {
     "README.md": 850,
     "docs/getting_started/concepts.md": 650,
-    "docs/getting_started/primary.md": 1600,
+    "docs/getting_started/primary.md": 1750,
     "docs/getting_started/broker.md": 1500,
     "docs/getting_started/job.md": 1750,
 }

@@ -60,7 +60,7 @@ struct simulation_options {
   /// The credentials, as `user:password`, with which the scheme "digest" makes a client the super user, who passes every
   /// ACL. If it is empty, there is no super user.
   std::string super_user = {};
-  /// ZooKeeper's `minSessionTimeout`. If it is set, clients measure the tick, as they do on servers that do not tell it.
+  /// ZooKeeper's `minSessionTimeout`. If it is set, clients check a short session timeout against the tick.
   time_limit min_session_timeout = std::nullopt;
   /// ZooKeeper's `maxSessionTimeout`.
   time_limit max_session_timeout = std::nullopt;

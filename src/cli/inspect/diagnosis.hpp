@@ -110,7 +110,7 @@ struct failover_estimate {
   std::string text;
   nlohmann::ordered_json json;  ///< It is null if there is no estimate.
 };
-/// Reads the servers' settings and times some writes. Warns about settings that do not suit a short tick.
+/// Times some writes, and advises a value for `takeover_after`.
 [[nodiscard]] failover_estimate estimate_failover(const check_context& context, diagnosis& found);
 
 /// Checks the sessions of the contenders among `znodes`.

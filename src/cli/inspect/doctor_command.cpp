@@ -103,7 +103,7 @@ void add_doctor_command(CLI::App& app, command_line& line) {
       ->description("Also check the locks, elections and sequence counters at and below this znode");
   add_certificate_days(*command, given->certificate_days);
   command->add_flag("--failover", given->failover,
-                    "Also time 50 empty writes on each server, and estimate the fastest failover");
+                    "Also time 50 empty writes on each server, and advise a time for --takeover-after");
   command->add_flag("--json", given->json, "Print JSON");
   command->footer(doctor_footer);
   line.on(command, [&line, given] { return examine(line.with, *given); });

@@ -188,65 +188,40 @@ void examine_leader_outage(const check_context& context, diagnosis& found) {
 }
 
 failover_estimate estimate_failover(const check_context& context, diagnosis& found) {
-  double tick = 0;
-  double silence = 0;
-  timeout_bound by_settings;
   double write = 0;
+  bool hides_purging = false;
   for (const auto& one : context.servers) {
     if (!one.state.serves()) continue;
-    const auto setting = [&one](std::string_view name) { return value_of(one.configuration, name).value_or(0); };
     const auto measured = measure_write(context, one.server);
-    if (!measured || setting("tickTime") == 0) {
-      found.skip(fmt::format("the failover time: {}: {}", one.server.name,
-                             measured ? "conf does not report tickTime" : measured.error().message()));
+    if (!measured) {
+      found.skip(fmt::format("the failover time: {}: {}", one.server.name, measured.error().message()));
       return {};
     }
     write = std::max(write, *measured);
-    tick = std::max(tick, setting("tickTime"));
-    silence = std::max(silence, setting("tickTime") * setting("syncLimit"));
-    by_settings = std::max(by_settings, shortest_timeout(one));
+    hides_purging = hides_purging || !value_of(one.figures, "zk_zkrecipes_piled_up_bytes");
+    const auto setting = [&one](std::string_view name) { return value_of(one.configuration, name).value_or(0); };
     if (const auto copy = setting("tickTime") * setting("initLimit"); copy > 0 && copy < 10'000) {
       found.warn(one.server.name, fmt::format("a follower has only {} ms to copy the leader's data", copy),
                  fmt::format("set initLimit={} in zoo.cfg", std::ceil(20'000 / setting("tickTime"))));
     }
   }
-  if (tick == 0) return {};
-  const auto [session, limit] = std::max<timeout_bound>({by_settings,
-                                                         {std::ceil(25 * write), "the write latency"},
-                                                         {450, "the time that a client needs to change servers"}});
-  // examine_sessions() has reported a timeout that does not suit the servers' settings.
-  const double in_use =
-      std::chrono::duration<double, std::milli>(make_client_options(context.with).session_timeout).count();
-  if (in_use < session && in_use >= by_settings.ms) {
-    found.add(
-        "--session-timeout",
-        fmt::format("a session timeout of {} ms is too short for {}, so holders can lose their locks", in_use, limit),
-        fmt::format("request at least {}ms with --session-timeout", session));
+  if (write == 0) return {};
+  // docs/design/takeover.md derives these factors.
+  const double seconds = std::max(2.0, std::ceil(20 * write / 1000));
+  const auto log_growth = fmt::format("each such election adds {:.0f} MB per day to every server's log", 290 / seconds);
+  failover_estimate made{fmt::format("failover: a write takes {:.1f} ms; use --takeover-after {}s\nfailover: {}\n",
+                                     write, seconds, log_growth),
+                         {{"write_ms", write}, {"takeover_after_ms", seconds * 1000}}};
+  if (const auto servers = read_timing(context)) {
+    const double calm = std::max(seconds, std::ceil(servers->slowest.value_or(server_timing()).outage() / 490));
+    made.json["outlasting_leader_ms"] = calm * 1000;
+    made.text += fmt::format("failover: to keep its term if the ZooKeeper leader stalls, a primary needs {}s{}\n", calm,
+                             servers->slowest ? "" : ", assuming Apache's sample configuration");
   }
-  constexpr double election = 500;
-  failover_estimate made{
-      fmt::format("failover: a write takes {:.1f} ms; the minimum session timeout is {} ms, limited by {}\n"
-                  "failover: with that timeout, a failed host is replaced in about {} ms",
-                  write, session, limit, session + tick / 2),
-      {{"write_ms", write},
-       {"session_timeout_ms", session},
-       {"limited_by", limit},
-       {"failover_ms", session + tick / 2}}};
-  if (silence > 0) {
-    made.json["with_server_election_ms"] = silence + election + session;
-    made.text += fmt::format(", or {} ms if it also ran the ZooKeeper leader", silence + election + session);
-  }
-  made.text += '\n';
-  if (const auto servers = read_timing(context); servers && servers->slowest) {
-    if (const double needed = servers->slowest->timeout_needed(false); session < needed) {
-      made.text += fmt::format(
-          "failover: with that timeout, holders may lose their locks if the ZooKeeper leader stalls; to keep them, "
-          "they need {} ms",
-          std::ceil(needed));
-      if (const double less = std::max(session, std::ceil(servers->slowest->timeout_needed(true))); less < needed - 1)
-        made.text += fmt::format(", or {} ms with the option tick_time", less);
-      made.text += '\n';
-    }
+  if (hides_purging) {
+    found.warn("--takeover-after",
+               "the servers do not tell whether they purge their logs, which Apache's do not by default",
+               "make sure that every zoo.cfg has autopurge.purgeInterval=1");
   }
   return made;
 }

@@ -50,15 +50,20 @@ void lease_premises::probed(duration timeout, const tick_verdict& verdict, time_
     return;
   }
   next_probe_ = now + timeout * std::min(++failures_, 16) / 8;
-  if (verdict.is == tick_verdict::kind::too_short) {
+  if (verdict.is == tick_verdict::kind::unknown) return;
+  next_probe_ = refuses_until_ = now + std::max<duration>(timeout, std::chrono::seconds(2));
+  if (verdict.tick) {
     refusal_ = fmt::format(
-        "the session timeout of {} is less than twice the ensemble's tickTime{}, so two processes could hold a lock at "
+        "the session timeout of {} is less than twice the ensemble's tickTime of {}, so two processes could hold a "
+        "lock at "
         "once; use a session timeout of at least 8 ticks, as the default of 40s usually is",
-        format_duration(timeout),
-        verdict.tick
-            ? " of " + format_duration(*verdict.tick)
-            : ", as measured from the expiry of sessions (if the servers are only slow, set the option tick_time)");
-    next_probe_ = refuses_until_ = now + std::max<duration>(timeout, std::chrono::seconds(2));
+        format_duration(timeout), format_duration(*verdict.tick));
+  } else {
+    refusal_ = fmt::format(
+        "the session timeout of {} is safe only if it is at least twice the ensemble's tickTime, which the server does "
+        "not tell; set the option tick_time, allow the four-letter command conf, or use a session timeout of at least "
+        "{}",
+        format_duration(timeout), format_duration(presumed_two_ticks));
   }
 }
 

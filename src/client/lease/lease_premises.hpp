@@ -47,7 +47,7 @@ class lease_premises {
   bool is_probing_ = false;
   duration proven_from_ = duration::max();  ///< The shortest timeout that a probe has found sound.
   int failures_ = 0;                        ///< Probes in a row that have not succeeded on this connection.
-  std::string refusal_;                     ///< It is empty unless the last verdict was `too_short`.
+  std::string refusal_;                     ///< It is empty unless the last verdict was `too_short` or `untold`.
   time_point refuses_until_ = time_point::min();
   time_point next_probe_ = time_point::min();
 };

@@ -11,18 +11,10 @@ inline constexpr duration presumed_two_ticks = std::chrono::seconds(4);
 
 /// Whether a session timeout is long enough for a lease. On an ensemble, it must be at least two ticks.
 struct tick_verdict {
-  enum class kind { sound, too_short, unknown } is = kind::unknown;
+  /// `untold` means that the server does not allow `conf`, and `unknown` that it has not replied.
+  enum class kind { sound, too_short, untold, unknown } is = kind::unknown;
   std::optional<duration> tick = std::nullopt;  ///< The servers' tickTime, if it is known.
 };
-
-/// An idle session has expired at a tick between these two times.
-struct observed_expiry {
-  time_point due;   ///< The start of its handshake plus its timeout.
-  time_point seen;  ///< When the client saw its connection close.
-};
-
-/// Whether two expiries show that the session timeout is at least two ticks.
-[[nodiscard]] bool shows_short_tick(observed_expiry first, observed_expiry second, duration session_timeout) noexcept;
 
 /// Finds the verdict on further connections to the client's server. docs/design/leases.md explains the steps.
 ///

@@ -46,6 +46,13 @@ TEST_F(ElectionSamples, priority) {
   EXPECT_TRUE(election.campaign({.timeout = 1min}));
 }
 
+TEST_F(ElectionSamples, takeover) {
+  // sample takeover
+  zkr::leader_election election(client, {.path = "/mailer/election", .id = "host-1:8080", .takeover_after = 2s});
+  // end
+  EXPECT_TRUE(election.campaign({.timeout = 1min}));
+}
+
 TEST_F(ElectionSamples, watchdog) {
   int mails = 0;
   const auto send_next_mail = [&](std::int64_t) {

@@ -34,7 +34,7 @@ std::vector<exploration_subject> work_subjects() {
           work_queue_subject(),      node_cache_subject(),        tree_cache_subject(),
           config_value_subject(),    config_store_subject(),      scheduled_job_subject(),
           semaphore_crowd_subject(), mutex_reservation_subject(), work_queue_crowd_subject(),
-          paused_election_subject()};
+          paused_election_subject(), takeover_election_subject()};
 }
 
 std::vector<exploration_subject> own_subjects() {

@@ -13,6 +13,7 @@ namespace zkr::testing {
 [[nodiscard]] exploration_subject ranked_election_subject();
 /// The leader election with operators who pause, resume and hand off, and with candidates that have no key.
 [[nodiscard]] exploration_subject paused_election_subject();
+[[nodiscard]] exploration_subject takeover_election_subject();
 [[nodiscard]] exploration_subject claim_election_subject();
 [[nodiscard]] exploration_subject mutex_subject();
 /// The mutex with release marks, which it otherwise uses only in long queues.

@@ -2,86 +2,75 @@
 
 #include <gtest/gtest.h>
 
-#include <random>
+#include <map>
 
 #include "client/lease/lease_premises.hpp"
 #include "core/virtual_scheduler.hpp"
-#include "wire/codec.hpp"
 #include "wire/stream.hpp"
 
 namespace zkr::detail::tick_probe_test {
 
 using namespace std::chrono_literals;
 
-/// Counts the random pairs of expiries, each seen up to a second late, that make the client accept a session of 1 s.
-int accepted_pairs(std::chrono::milliseconds tick) {
-  std::mt19937 random(static_cast<unsigned>(tick.count()));
-  const auto draw = [&] {
-    const auto due = std::chrono::milliseconds(random() % 5000);
-    const auto delay = std::chrono::milliseconds(random() % 1000);
-    return observed_expiry{time_point(due), time_point((due / tick + 1) * tick + delay)};
-  };
-  int accepted = 0;
-  for (int pair = 0; pair < 20'000; ++pair) accepted += shows_short_tick(draw(), draw(), 1s) ? 1 : 0;
-  return accepted;
-}
+using kind = tick_verdict::kind;
+using replies = std::map<std::string, std::string, std::less<>>;
 
-TEST(tick_measurement, no_delay_makes_a_session_of_one_tick_or_less_look_long_enough) {
-  for (const auto tick : {1000ms, 1300ms, 2000ms, 4000ms}) EXPECT_EQ(accepted_pairs(tick), 0) << tick.count();
-  for (const auto tick : {50ms, 250ms, 500ms}) EXPECT_GT(accepted_pairs(tick), 0) << tick.count();
-}
-
-/// A connection to one of three servers that expire their local sessions at different phases of the tick.
-class local_session final : public wire::stream {
+/// A server that answers the four-letter commands in `known`, and is silent after any other.
+class answering_server final : public wire::stream {
  public:
-  local_session(scheduler& clock, duration tick, std::int64_t server) : clock_(clock), tick_(tick), server_(server) {}
+  answering_server(scheduler& clock, replies known) : clock_(clock), known_(std::move(known)) {}
 
-  void when_readable(handler then) override {
-    EXPECT_EQ(server_, 0) << "only the connections to the measured server stay open";
-    timer_ = clock_.schedule(ends_, std::move(then));
-  }
-  void when_writable(handler then) override { timer_ = clock_.schedule(clock_.now() + 1ms, std::move(then)); }
+  void when_readable(handler /*then*/) override {}
+  void when_writable(handler then) override { clock_.post(std::move(then)); }
   progress read(char* into, std::size_t size) override {
-    return {std::exchange(reply_, {}).copy(into, size), clock_.now() >= ends_};
+    const auto bytes = reply_ ? std::exchange(*reply_, {}).copy(into, size) : 0;
+    return {bytes, reply_ && bytes == 0};
   }
   progress write(std::string_view bytes) override {
-    if (const auto request = wire::decode_connect_request(bytes.substr(4))) {
-      wire::connect_reply session;
-      session.password = request->password;
-      if (request->session_id == 0) {
-        session.timeout_ms = 500;
-        session.session_id = (server_ + 1) << 56U;
-        const auto due = clock_.now() + 500ms;
-        ends_ = due + tick_ - (due.time_since_epoch() + tick_ * server_ / 3) % tick_;
-      }
-      wire::append_connect_reply_frame(reply_, session);
-    }
+    if (const auto found = known_.find(bytes); found != known_.end()) reply_ = found->second;
     return {bytes.size()};
   }
-  void close() override { clock_.cancel(timer_); }
+  void close() override {}
 
  private:
   scheduler& clock_;
-  const duration tick_;
-  const std::int64_t server_;
-  scheduler::timer timer_ = 0;
-  time_point ends_;
-  std::string reply_;
+  const replies known_;
+  std::optional<std::string> reply_;
 };
 
-TEST(tick_measurement, a_balancer_does_not_change_the_verdict) {
-  for (const duration tick : {100ms, 500ms, 700ms, 1500ms, 2000ms}) {
-    for (duration phase = 0ms; phase < tick; phase += 70ms) {
-      virtual_scheduler clock(time_point(1h) + phase);
-      int connections = 0;
-      tick_verdict found;
-      probe_tick([&] { return std::make_shared<local_session>(clock, tick, ++connections % 3); }, clock, 1500ms,
-                 std::nullopt, [&](const tick_verdict& verdict) { found = verdict; });
-      clock.run_for(1min);
-      EXPECT_EQ(found.is, tick < 750ms ? tick_verdict::kind::sound : tick_verdict::kind::too_short)
-          << "tick " << tick / 1ms << ", phase " << phase / 1ms;
-    }
-  }
+kind verdict_of(duration timeout, const replies& known) {
+  virtual_scheduler clock{time_point(1h)};
+  std::vector<kind> found;
+  probe_tick([&] { return std::make_shared<answering_server>(clock, known); }, clock, timeout, std::nullopt,
+             [&](const tick_verdict& verdict) { found.push_back(verdict.is); });
+  clock.run_for(1min);
+  EXPECT_EQ(found.size(), 1U);
+  return found.at(0);
+}
+
+TEST(tick_check, a_short_session_on_an_ensemble_needs_conf) {
+  const std::string hidden = "conf is not executed because it is not in the whitelist.\n";
+  const std::string idle = "This ZooKeeper instance is not currently serving requests\n";
+  const std::string follower = "Mode: follower\n";
+  EXPECT_EQ(verdict_of(1s, {{"conf", "clientPort=1\ntickTime=500\n"}}), kind::sound);
+  EXPECT_EQ(verdict_of(1s, {{"conf", "clientPort=1\ntickTime=501\n"}, {"srvr", follower}}), kind::too_short);
+  EXPECT_EQ(verdict_of(3999ms, {{"conf", hidden}, {"srvr", follower}}), kind::untold);
+  EXPECT_EQ(verdict_of(4s, {{"conf", hidden}}), kind::sound);
+  EXPECT_EQ(verdict_of(1s, {{"conf", hidden}, {"srvr", "Mode: standalone\n"}}), kind::sound);
+  // A server that is busy or in an election gets another try.
+  EXPECT_EQ(verdict_of(1s, {{"srvr", follower}}), kind::unknown);
+  EXPECT_EQ(verdict_of(1s, {{"conf", idle}, {"srvr", follower}}), kind::unknown);
+  EXPECT_EQ(verdict_of(1s, {{"conf", hidden}, {"srvr", idle}}), kind::unknown);
+}
+
+TEST(tick_check, the_refusal_of_a_hidden_tick_names_the_ways_out) {
+  lease_premises premises(std::nullopt);
+  premises.saw_zxid(std::int64_t{1} << 32U);
+  lease session;
+  session.session_created({.timeout = 1s}, {});
+  premises.probed(1s, {kind::untold}, {});
+  for (const char* way : {"tick_time", "conf", "at least 4s"})
+    EXPECT_NE(premises.refusal(session, {}).find(way), std::string::npos) << way;
 }
 
 TEST(tick_check, only_a_short_tick_refuses_and_a_failed_check_is_retried) {
@@ -94,7 +83,7 @@ TEST(tick_check, only_a_short_tick_refuses_and_a_failed_check_is_retried) {
     const auto expect_after = [&](tick_verdict::kind verdict, bool holds) {
       now += 2 * timeout;
       EXPECT_TRUE(premises.take_probe(timeout, now, true));
-      premises.probed(timeout, {verdict}, now);
+      premises.probed(timeout, {verdict, verdict == kind::too_short ? std::optional(timeout) : std::nullopt}, now);
       EXPECT_FALSE(premises.take_probe(timeout, now, true));
       EXPECT_EQ(premises.hold(timeout), holds);
       EXPECT_EQ(premises.refusal(session, now).empty(), verdict != tick_verdict::kind::too_short);

@@ -18,13 +18,19 @@ class config_test(tool_test):
         return self.config("publish", *words, data=text.encode())
 
     def test_publish_says_what_has_changed(self):
-        self.assertEqual(self.publish("a=1\nb=2\n# a comment\n"), "generation 1\n+ a=1\n+ b=2\n")
+        self.assertEqual(self.publish("a=1\nb=2\n# a comment\n"), "generation 1\n+ a\n+ b\n")
         file = self.folder / "settings"
         file.write_text("b=3\nc=x=y\n", encoding="utf-8")
-        self.assertEqual(self.config("publish", str(file)), "generation 2\n- a\n~ b=3\n+ c=x=y\n")
+        self.assertEqual(self.config("publish", str(file)), "generation 2\n- a\n~ b\n+ c\n")
         self.assertEqual(self.config("publish", str(file)), "generation 2\n", "the same again is no new one")
         self.fails(1, "the current generation is 2", "config", "publish", PATH, str(file), "--expect", "1")
         self.assertEqual(self.config("get"), "b=3\nc=x=y\n")
+
+    def test_an_update_prints_values_only_as_json(self):
+        printed = [self.publish("password=first\n"), self.config("set", "password=second"), self.config("rollback", "1")]
+        self.assertEqual(printed, ["generation 1\n+ password\n", "generation 2\n~ password\n", "generation 3\n~ password\n"])
+        self.assertEqual(json.loads(self.config("set", "password=third", "--json"))["changes"],
+                         [{"key": "password", "before": "first", "after": "third"}])
 
     def test_get_gives_a_value_byte_for_byte_and_former_generations(self):
         self.publish("lines=one\\ntwo\nword=\n")
@@ -38,7 +44,7 @@ class config_test(tool_test):
 
     def test_set_changes_keys(self):
         self.publish("a=1\nb=2\n")
-        self.assertEqual(self.config("set", "a=x\\n=y", "c=", "--remove", "b"), "generation 2\n~ a=x\\n=y\n- b\n+ c=\n")
+        self.assertEqual(self.config("set", "a=x\\n=y", "c=", "--remove", "b"), "generation 2\n~ a\n- b\n+ c\n")
         self.assertEqual(self.config("get", "a"), "x\\n=y")
         self.fails(2, "'a' must have the form KEY=VALUE", "config", "set", PATH, "a")
         self.fails(2, "put 'c=3' before it", "config", "set", PATH, "--remove", "a", "c=3")
@@ -49,7 +55,7 @@ class config_test(tool_test):
         self.publish("a=1\n", "--expect", "0")
         self.fails(1, "the current generation is 1", "config", "set", PATH, "a=2", "--expect", "0")
         self.fails(1, "the current generation is 1", "config", "rollback", PATH, "1", "--expect", "2")
-        self.assertEqual(self.config("set", "a=2", "--expect", "1"), "generation 2\n~ a=2\n")
+        self.assertEqual(self.config("set", "a=2", "--expect", "1"), "generation 2\n~ a\n")
 
     def test_history_and_rollback(self):
         self.assertEqual((self.config("history"), json.loads(self.config("history", "--json"))), ("", []))
@@ -151,7 +157,7 @@ class config_test(tool_test):
             self.config("set", f"a={number}", "--history", "12")
         overwrite(self.servers, PATH, "")
         self.fails(1, "roll back to a generation", "config", "set", PATH, "b=1")
-        self.assertEqual(self.publish("a=new\n"), "generation 13\n~ a=new\n")
+        self.assertEqual(self.publish("a=new\n"), "generation 13\n~ a\n")
         self.assertEqual(self.config("history").count("\n"), 12)
 
     def test_a_copy_of_an_overwritten_store_is_repaired_like_the_original(self):

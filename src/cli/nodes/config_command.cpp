@@ -28,7 +28,8 @@ constexpr const char* config_footer =
     R"(A configuration is a set of keys and values. Each update publishes a new numbered version, called a generation.
 An update that would change neither the content nor the length of the history publishes nothing, and succeeds.
 Updates are atomic: a reader sees either the whole old generation or the whole new one.
-Changes are printed as "+ KEY=VALUE" (added), "~ KEY=VALUE" (changed) and "- KEY" (removed).
+An update prints its changes as "+ KEY" (added), "~ KEY" (changed) and "- KEY" (removed). It prints the values
+only with --json, because they may be passwords. `watch` prints "+ KEY=VALUE" and "~ KEY=VALUE".
 `get` prints one KEY=VALUE per line. In a value, it writes a backslash as \\, a line feed as \n and a carriage
 return as \r. `publish` reads this format, Java properties, .env files and JSON.
 
@@ -53,7 +54,7 @@ struct arguments {
   bool json = false;
   acl_list acl;
 
-  [[nodiscard]] config_form form() const { return json ? config_form::json_text : config_form::lines; }
+  [[nodiscard]] config_form form(config_form plain) const { return json ? config_form::json_text : plain; }
 };
 using given_arguments = std::shared_ptr<arguments>;
 
@@ -122,7 +123,7 @@ int history(const connection_settings& with, const arguments& given) {
 
 int report(const result<config_published>& how, const arguments& given) {
   if (!how) return complain(how.error());
-  return report_unprinted_change(print_changes(how->generation, how->changes, given.form()),
+  return report_unprinted_change(print_changes(how->generation, how->changes, given.form(config_form::keys)),
                                  fmt::format("generation {} of {} is the current one", how->generation, given.path));
 }
 
@@ -280,7 +281,9 @@ void add_config_command(CLI::App& app, command_line& line) {
   const auto watched = std::make_shared<arguments>();
   add_action(*config, "watch", "Print each new generation and its changes, until interrupted", watched)
       ->callback([&line, watched] {
-        line.run = [&line, watched] { return watch_config(line.with, watched->path, watched->form()); };
+        line.run = [&line, watched] {
+          return watch_config(line.with, watched->path, watched->form(config_form::lines));
+        };
       });
 }
 

@@ -15,9 +15,10 @@ using json = nlohmann::ordered_json;
 
 json value_or_null(const std::optional<std::string>& value) { return value ? json(*value) : json(nullptr); }
 
-std::string text_of(const config_difference& change) {
+std::string text_of(const config_difference& change, config_form how) {
   if (!change.after) return fmt::format("- {}\n", printable(change.key));
-  return fmt::format("{} {}={}\n", change.before ? '~' : '+', printable(change.key), printable(*change.after));
+  const auto value = how == config_form::keys ? std::string() : '=' + printable(*change.after);
+  return fmt::format("{} {}{}\n", change.before ? '~' : '+', printable(change.key), value);
 }
 
 /// Prints what a view says that the one before has not said.
@@ -60,9 +61,9 @@ class config_printer {
 }  // namespace
 
 int print_changes(std::uint64_t generation, const std::vector<config_difference>& changes, config_form how) {
-  if (how == config_form::lines) {
+  if (how != config_form::json_text) {
     auto text = fmt::format("generation {}\n", generation);
-    for (const auto& change : changes) text += text_of(change);
+    for (const auto& change : changes) text += text_of(change, how);
     return print_raw(text);
   }
   json all = json::array();

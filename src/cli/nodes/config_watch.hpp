@@ -8,7 +8,8 @@
 
 namespace zkr::cli {
 
-enum class config_form { lines, json_text };
+/// `keys` leaves out the values, which may be passwords, because the output of a publisher often goes to a log.
+enum class config_form { keys, lines, json_text };
 
 /// Prints a generation with what has changed: "generation 3", then "+ KEY=VALUE" (new), "~ KEY=VALUE", "- KEY" (removed);
 /// or one JSON text in one line. @return the exit status.

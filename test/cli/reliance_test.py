@@ -27,6 +27,7 @@ COPYING = ("cp T /copy", "mirror T /copy", "export T")
 
 # For each of these commands: R refuses and changes nothing, + deletes, overwrites or copies the znode, and - succeeds without it.
 # ? succeeds without it, but deletes other parts of the recipe, so that its owner may give it up.
+# For a mirror of T, R means that it fails without the znode, and leaves T unchanged.
 # The columns are rm, rm -r, remove_tree, mv and mirror; set, edit, cp and import; cp, mirror and export.
 HOLDER = "R ++ RR RR -  ++RR  ---"
 TABLE = [
@@ -36,11 +37,11 @@ TABLE = [
     (["leader_election"], "leader", HOLDER),
     (["leader_election"], "lease_record", "R ++ RR RR ?  RRRR  +++"),
     (["leader_election"], "stale_lease_record", "+ ++ ++ ++ +  ++++  +++"),
-    (["leader_election"], "pause_flag", "R R+ RR RR -  RRR-  ---"),
-    (["leader_election"], "pause_record", "R R+ RR RR -  RRR-  ---"),
+    (["leader_election"], "pause_flag", "R R+ RR RR -  RRR-  -R-"),
+    (["leader_election"], "pause_record", "R R+ RR RR -  RRR-  -R-"),
     (["claim_election"], "claim_leader", HOLDER),
     (["mutex"], "stranger", "R RR RR RR -  ++RR  ---"),
-    (["mutex"], "reservation", "R RR RR RR -  RRR-  ---"),
+    (["mutex"], "reservation", "R RR RR RR -  RRR-  -R-"),
     (["mutex"], "expired_reservation", "+ ++ RR RR -  RRR-  ---"),
     (["work_queue"], "running_claim", "R RR RR RR R  RRRR  +++"),
     (["work_queue"], "abandoned_claim", "R R+ R+ R+ +  RRRR  +++"),

@@ -910,5 +910,45 @@ class credentials(transfer_test):
                          {"/his": b"", "/his/cp": b"x", "/his/mirror": b"x", "/his/mv": b"x"})
 
 
+class holds(transfer_test):
+    """Reservations and pauses, which no process creates again in a copy."""
+
+    def reserve(self, path, limit):
+        self.succeeds("reserve", path, "run", "--idle-limit", limit)
+
+    def pause(self, path, limit):
+        leader = self.elect(path, "--events")
+        wait_until(lambda: leader.events("granted"), "the leader")
+        self.succeeds("pause", path, "--for", limit)
+        leader.process.terminate()
+        leader.wait()
+
+    def test_each_command_names_them_and_mirror_fails_after_it_has_written_the_rest(self):
+        self.reserve("/app/deploy", "1h")
+        self.reserve("/app/reboot", "never")
+        self.pause("/app/primary", "1h")
+        self.succeeds("create", "/app/db", "rows")
+        exported = self.succeeds("export", "/app").encode()
+        for status, line, top in ((0, "cp /app /copy -n", "/app"), (0, "cp /app /copy", "/app"), (0, "import --under /new", "/new/app"),
+                                  (1, "mirror /app /mirror -n", "/app"), (1, "mirror /app /mirror", "/app")):
+            run = self.zkr(*line.split(), data=exported)
+            self.assertEqual(run.returncode, status, run)
+            self.assertEqual(re.findall(r"warning: the (.*) is not copied", run.stderr.decode()),
+                             [f"reservation of {top}/deploy", f"pause of {top}/primary", f"reservation of {top}/reboot"], line)
+        self.assertEqual(self.succeeds("get", "/mirror/db"), "rows")
+
+        self.reserve("/mirror/reboot", "never")
+        for line in "release /app/deploy run", "release /app/reboot run", "resume /app/primary --now":
+            self.warnings(*line.split())
+        self.warnings("mirror", "/app", "/mirror")
+        self.assertEqual(self.zkr("lock", "-n", "/mirror/reboot", "true").returncode, 110)
+
+    def test_expired_ones_do_not_count(self):
+        self.reserve("/app/deploy", "1s")
+        self.pause("/app/primary", "1s")
+        wait_until(lambda: self.zkr("mirror", "/app", "/mirror").returncode == 0, "both to expire")
+        self.assertNotIn("not copied", self.warnings("cp", "/app", "/copy"))
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -1,6 +1,7 @@
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/transfer/copy_commands.hpp"
+#include "cli/transfer/left_out_holds.hpp"
 #include "cli/transfer/live_tree.hpp"
 #include "cli/transfer/source_checks.hpp"
 
@@ -12,6 +13,7 @@ int copy_tree(tree_ends& ends, const copy_wishes& how) {
   progress shown;
   auto nodes = list_whole_tree(from, shown);
   if (!nodes) return shown.fail(nodes.error());
+  const auto holds = find_holds(*nodes, &from.settings);
   auto tree = live_tree::open(from.session, *std::move(nodes), from.path, to.path, live_tree::kinds::lasting, shown);
   if (!tree) return shown.fail(tree.error());
   helper_login login(to);
@@ -19,7 +21,9 @@ int copy_tree(tree_ends& ends, const copy_wishes& how) {
   auto looked = work.look();
   if (looked) looked = work.examine_root();
   if (!looked) return shown.fail(looked.error());
-  if (const auto ended = make_nodes(work, how, purpose, shown)) return *ended;
+  const auto ended = make_nodes(work, how, purpose, shown);
+  if (ended.value_or(exit_status::ok) == exit_status::ok) warn_about_holds(purpose.verb, holds);
+  if (ended) return *ended;
   if (const auto checked = check_copied_source(from, *tree, purpose.verb); !checked) {
     return complain(checked.error(), work.done() + ", but TARGET may be incomplete or inconsistent; do not use it");
   }

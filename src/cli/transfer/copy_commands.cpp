@@ -31,7 +31,7 @@ persistent znodes, because a server does not report these types to clients.
 )";
 
 constexpr const char* copy_footer =
-    R"(Ephemeral znodes, reservations and the pauses of elections are skipped.
+    R"(Ephemeral znodes are skipped. So are reservations and the pauses of elections, with a warning unless they have expired.
 If a znode changes after the command has listed it and before it has read it, the command prints a warning. It fails
 if that change is in a work queue, a configuration store or a partition group.
 
@@ -58,6 +58,8 @@ constexpr const char* mirror_footer =
     R"(The command creates the znodes that TARGET lacks, overwrites those whose data or ACL differs, and deletes those
 that SOURCE does not have. It ignores the server's /zookeeper, and neither copies nor deletes ephemeral znodes.
 It keeps the ancestors of an ephemeral znode in TARGET, and fails if it would have to overwrite such a znode.
+It does not copy reservations and pauses either. If SOURCE has one that has not expired, the command names it, mirrors
+everything else, and exits with status 1.
 
 If a work queue, a configuration store or a partition group changes while the command reads it, the command mirrors
 that recipe again, and fails after 5 such attempts. If any other znode changes, it prints a warning.

@@ -5,6 +5,7 @@
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/transfer/import_file.hpp"
+#include "cli/transfer/left_out_holds.hpp"
 #include "cli/transfer/location.hpp"
 #include "cli/transfer/whole_trees.hpp"
 #include "zkrecipes/path.hpp"
@@ -15,8 +16,8 @@ namespace {
 
 constexpr const char* import_footer =
     R"(FILE is the output of `zkr export` or `zkr data export`. The whole file is validated before any znode is created.
-An export that lacks lines is rejected, and ephemeral znodes are skipped. Missing parents are created, unless the new
-znode or the znode above them is protected by its ACL.
+An export that lacks lines is rejected, and ephemeral znodes are skipped. So are reservations and pauses, each with a
+warning. Missing parents are created, unless the new znode or the znode above them is protected by its ACL.
 Data, ACLs and sequence counters are imported. Versions, timestamps and zxids are not, so fencing tokens can decrease
 on another ensemble; see "Copying, moving and exporting znodes" in the manual.
 
@@ -51,7 +52,10 @@ int import_nodes(const connection_settings& settings, const import_arguments& gi
   if (!looked) return shown.fail(looked.error());
   constexpr copy_purpose purpose{"import", "already exist", "--keep to skip them or --replace to overwrite them",
                                  "--keep"};
-  if (const auto ended = make_nodes(work, given.how, purpose, shown)) return *ended;
+  const auto ended = make_nodes(work, given.how, purpose, shown);
+  if (ended.value_or(exit_status::ok) == exit_status::ok)
+    warn_about_holds("import", find_holds(from->holds(), nullptr));
+  if (ended) return *ended;
   return print_after_change(work.done() + ephemerals_left_out(*from) + "\n", work.done());
 }
 

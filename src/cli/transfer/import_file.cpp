@@ -70,7 +70,9 @@ void import_file::add(const exported_node& node, line_reader::position at, const
     std::int64_t& counter = named_counters_[std::string(parent_path(path))];
     counter = std::max(counter, std::int64_t{*number} + 1);
   }
-  if (node.kind == create_mode::ephemeral || detail::counts_as_ephemeral(node.path, {})) {
+  const bool is_hold = detail::counts_as_ephemeral(node.path, {});
+  if (is_hold) holds_.push_back({.path = path, .data = {}, .stat = {}});
+  if (is_hold || node.kind == create_mode::ephemeral) {
     ++ephemerals_;
     return;
   }

@@ -9,6 +9,7 @@
 
 #include "cli/files/line_reader.hpp"
 #include "cli/transfer/node_source.hpp"
+#include "zkrecipes/tree.hpp"
 
 namespace zkr::cli {
 
@@ -24,6 +25,8 @@ class import_file final : public node_source {
 
   /// Returns a warning if lines were added to an export or removed from it, and otherwise "".
   [[nodiscard]] std::string edit_warning() const;
+  /// Returns the znodes of reservations and pauses, which are not among the entries. A file has no stat for them.
+  [[nodiscard]] const std::vector<tree_node>& holds() const noexcept { return holds_; }
 
   void expect(std::vector<std::size_t> /*which*/) override {}
   /// @par Errors  io_error: the file has changed.
@@ -37,6 +40,7 @@ class import_file final : public node_source {
   void infer_counters();
 
   line_reader lines_;
+  std::vector<tree_node> holds_;
   std::vector<std::size_t> hashes_;  ///< Of each line by its number, to detect that the file changes.
   std::size_t started_exports_ = 0;
   std::size_t ended_exports_ = 0;

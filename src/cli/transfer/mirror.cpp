@@ -9,6 +9,7 @@
 #include "cli/common/signals.hpp"
 #include "cli/common/text.hpp"
 #include "cli/transfer/copy_commands.hpp"
+#include "cli/transfer/left_out_holds.hpp"
 #include "cli/transfer/live_tree.hpp"
 #include "cli/transfer/open_znodes.hpp"
 #include "cli/transfer/recipe_merges.hpp"
@@ -66,6 +67,8 @@ class mirror_pass {
   [[nodiscard]] std::string done() const;
   /// After a failure, returns how far the pass got and how to continue.
   [[nodiscard]] std::string to_go_on() const;
+  /// Returns the exit status of a pass that has ended with `status`. It is a failure if the target lacks a reservation or a pause.
+  [[nodiscard]] int report_holds(int status) const;
 
  private:
   void spare_rejected_stores() {
@@ -82,6 +85,7 @@ class mirror_pass {
   std::optional<live_tree> tree_;
   std::optional<importer> work_;
   std::vector<std::string> surplus_;
+  std::vector<std::string> holds_;
   std::size_t removed_ = 0;
   std::size_t unknown_removals_ = 0;
   std::size_t unknown_repeats_ = 0;  ///< The writes of repeated passes whose outcome is unknown.
@@ -92,6 +96,7 @@ result<void> mirror_pass::compare(const std::string& top) {
   const std::string copy = moved_path(top, from.path, to.path);
   auto nodes = list_own(from, top, shown_);
   if (!nodes) return std::move(nodes).error();
+  holds_ = find_holds(*nodes, &from.settings);
   auto there = list_own(to, copy, shown_);
   if (!there && there.error().code() != errc::no_node) return std::move(there).error();
   if (!there) there = std::vector<tree_node>();
@@ -204,6 +209,15 @@ std::string mirror_pass::to_go_on() const {
                      done(), how_to_continue(*work_, ""));
 }
 
+int mirror_pass::report_holds(int status) const {
+  if (holds_.empty()) return status;
+  warn_about_holds("mirror", holds_);
+  return exit_with(
+      exit_status::failure,
+      "mirror: TARGET lacks the reservations and pauses of SOURCE; before clients switch to TARGET, end them "
+      "in SOURCE with zkr release or zkr resume, and run the command again");
+}
+
 std::string mirror_pass::done() const {
   if (unknown_removals_ > 0) return fmt::format("{}, removed at least {}", work_->done(), removed_);
   return fmt::format("{}{}", work_->done(), removed_ > 0 ? fmt::format(", removed {}", removed_) : "");
@@ -226,12 +240,13 @@ int mirror_tree(tree_ends& ends, const mirror_request& asked) {
   if (!done) return stop_before_writing("mirror", done.error(), shown);
   if (asked.dry_run) {
     shown.end();
-    return pass.print_plan();
+    return pass.report_holds(pass.print_plan());
   }
   done = pass.write();
   if (done) done = pass.repeat_changed_recipes();
   shown.end();
-  return done ? print_after_change(pass.done() + "\n", pass.done()) : complain(done.error(), pass.to_go_on());
+  if (!done) return complain(done.error(), pass.to_go_on());
+  return pass.report_holds(print_after_change(pass.done() + "\n", pass.done()));
 }
 
 }  // namespace zkr::cli

@@ -950,5 +950,43 @@ class holds(transfer_test):
         self.assertNotIn("not copied", self.warnings("cp", "/app", "/copy"))
 
 
+class mass_deletions(transfer_test):
+    def fill(self, top, count):
+        self.succeeds("import", data=json_lines({"path": top}, *({"path": f"{top}/n{number}"} for number in range(count))))
+
+    def test_a_source_that_has_lost_its_data_does_not_empty_the_target(self):
+        self.fill("/standby/orders", 30)
+        before = self.contents("/standby")
+        self.succeeds("create", "-p", "/wiped/primary")
+        self.fill("/restored/orders", 5)
+        for source, deleted in ("/wiped", 31), ("/restored", 25):
+            said = self.fails(1, f"{deleted} of the 32 znodes of TARGET would be deleted", "mirror", source, "/standby")
+            self.assertIn("one pass by hand with --allow-empty, but never give that option in a loop", said)
+            self.assertEqual(self.contents("/standby"), before)
+        self.assertEqual(self.succeeds("mirror", "/restored", "/standby", "--allow-empty"), "created 0 nodes, removed 25\n")
+
+    def test_ten_znodes_or_half_of_the_target_may_go(self):
+        for number, (source, target, status) in enumerate(((1, 11, 0), (1, 12, 1), (19, 39, 0), (19, 40, 1))):
+            self.fill(f"/source{number}", source)
+            self.fill(f"/target{number}", target)
+            self.assertEqual(self.zkr("mirror", f"/source{number}", f"/target{number}").returncode, status, (source, target))
+
+    def test_a_queue_may_drain(self):
+        self.succeeds("queue", "put", "/app/q", *map(str, range(100)))
+        self.warnings("mirror", "/app", "/standby")
+        self.succeeds("queue", "work", "/app/q", "--until-empty", "--", "true")
+        self.warnings("mirror", "/app", "/standby")
+        self.assertEqual(self.succeeds("ls", "/standby/q/tasks"), "")
+
+    def test_tasks_count_if_their_queue_is_gone_and_hide_no_other_loss(self):
+        self.succeeds("queue", "put", "/app/q", *map(str, range(100)))
+        self.fill("/app/orders", 30)
+        self.warnings("mirror", "/app", "/standby")
+        self.fill("/without_queue/orders", 30)
+        self.succeeds("rm", "-r", "/app/orders")
+        for source in "/without_queue", "/app":
+            self.fails(1, "znodes of TARGET would be deleted", "mirror", source, "/standby")
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -262,7 +262,7 @@ class mirroring(trees_test):
         self.fails(1, "no_node", "mirror", "/a", target)
         self.make("/a")
         self.ephemeral("/a/mine")
-        self.fails(1, "1 znodes of TARGET would be deleted; use --allow-empty", "mirror", "/a", target)
+        self.fails(1, "1 znodes of TARGET would be deleted; check whether SOURCE has lost its data", "mirror", "/a", target)
         self.assertEqual(list(self.nodes("/b", at=self.other)), ["", "/c"])
         self.assertEqual(self.succeeds("mirror", "/a", target, "--allow-empty"), "created 0 nodes, removed 1\n")
 

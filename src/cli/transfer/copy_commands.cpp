@@ -63,7 +63,11 @@ everything else, and exits with status 1.
 
 If a work queue, a configuration store or a partition group changes while the command reads it, the command mirrors
 that recipe again, and fails after 5 such attempts. If any other znode changes, it prints a warning.
+
+Without --allow-empty, the command changes nothing if it would delete more than half of the znodes of TARGET and more
+than ten, or all descendants of TARGET. The tasks of a work queue that SOURCE still has do not count toward the half.
 To keep a standby up to date, run the command in a loop. Before clients switch to TARGET, stop them and run it once more.
+A mirror is no backup, because each pass copies overwritten data and smaller deletions too.
 
 Examples:
   zkr mirror /app zk1.new,zk2.new/app --dry-run
@@ -154,7 +158,7 @@ void add_mirror(CLI::App& app, command_line& line) {
       "--allow-root", given->allow_root,
       "Allow the root of an ensemble or of a chroot as TARGET, and delete all znodes\nthere that SOURCE lacks");
   command.add_flag("--allow-empty", given->allow_empty,
-                   "Allow deleting all descendants of TARGET if SOURCE has no children");
+                   "Allow deleting most or all of TARGET. Give it for one pass by hand, and never in a loop");
   command.add_flag("-n,--dry-run", given->dry_run,
                    "Print the changes without making them (+ create, ~ overwrite, - delete)");
   add_counter_option(command, given->counters);

@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <optional>
 #include <set>
 #include <unordered_set>
@@ -14,6 +15,7 @@
 #include "cli/transfer/open_znodes.hpp"
 #include "cli/transfer/recipe_merges.hpp"
 #include "cli/transfer/source_checks.hpp"
+#include "recipes/common/reliance.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
@@ -47,6 +49,32 @@ std::vector<std::string> find_surplus(const std::vector<tree_node>& there, const
     if (!is_wanted && !is_ephemeral(one) && !in_use.contains(one.path)) surplus.push_back(one.path);
   }
   return surplus;
+}
+
+error mass_deletion(const std::string& top, std::string_view what) {
+  return error(
+      errc::invalid_state, "mirror", top,
+      fmt::format("{}; check whether SOURCE has lost its data, and if you intend the deletion, run one pass by "
+                  "hand with --allow-empty, but never give that option in a loop",
+                  what));
+}
+
+/// Fails if a pass would delete most of the target, as it would after the source has been wiped or restored.
+result<void> check_surplus(const std::string& top, const std::vector<tree_node>& there,
+                           const std::vector<std::string>& surplus, const node_source& wanted) {
+  constexpr std::ptrdiff_t always_allowed = 10;
+  if (std::ssize(surplus) <= always_allowed) return {};
+  const node present{};
+  const recipes::znode_facts source{[&](const std::string& path) { return wanted.find(path) ? &present : nullptr; }};
+  // Queues drain, so the tasks of a queue that the source still has do not count.
+  const auto counts = [&source](const std::string& path) {
+    return !recipes::work_queue_reliance({recipes::znode_action::merge, source, path});
+  };
+  const auto deleted = std::ranges::count_if(surplus, counts);
+  const auto all =
+      std::ranges::count_if(there, [&counts](const tree_node& one) { return !is_ephemeral(one) && counts(one.path); });
+  if (deleted <= always_allowed || 2 * deleted <= all) return {};
+  return mass_deletion(top, fmt::format("{} of the {} znodes of TARGET would be deleted", deleted, all));
 }
 
 /// Makes one subtree of the target equal to that of the source, once. It leaves ephemeral znodes and their ancestors alone.
@@ -106,16 +134,18 @@ result<void> mirror_pass::compare(const std::string& top) {
   work_.emplace(to, *tree_, "mirror", existing_nodes::replaced, login_, shown_);
   if (asked_.counters == counter_policy::skip) work_->skip_counters();
   surplus_ = find_surplus(*there, *tree_);
+  // A repeated pass covers only one recipe, most of whose znodes may change at once.
+  if (top == from.path && !asked_.allow_empty) {
+    if (auto checked = check_surplus(top, *there, surplus_, *tree_); !checked) return checked;
+  }
   if (auto looked = work_->look_at(*there); !looked) return looked;
   *there = std::vector<tree_node>();  // there may be many
   if (auto compared = work_->compare(); !compared) return compared;
   if (auto verified = work_->verify_stores(surplus_); !verified) return verified;
   spare_rejected_stores();
   if (tree_->entries().size() <= 1 && !surplus_.empty() && !asked_.allow_empty) {
-    return error(errc::invalid_state, "mirror", top,
-                 fmt::format("SOURCE has no children to mirror, so {} znodes of TARGET would be deleted; use "
-                             "--allow-empty if you intend that",
-                             surplus_.size()));
+    return mass_deletion(
+        top, fmt::format("SOURCE has no children to mirror, so {} znodes of TARGET would be deleted", surplus_.size()));
   }
   return check_open_znodes(*work_);
 }

@@ -94,6 +94,24 @@ class reservations(tool_test):
             self.succeeds(*self.nested(outer, inner))
         self.succeeds("lock", "/l", "true", env={"ZKR_NODE": self.succeeds("lock", "/l", "printenv", "ZKR_NODE").strip()})
 
+    def test_a_shared_lock_inside_itself_does_not_wait_for_a_writer(self):
+        for number, (options, status) in enumerate((("", 1), ("-w 1h", 110), ("-w 1", 110))):
+            path, go = f"/l{number}", self.folder / f"go{number}"
+            script = f'echo in; until [ -e {go} ]; do sleep 0.05; done; "$0" lock {path} -s {options} echo ran'
+            outer = self.elect(path, "-s", "--", "sh", "-c", script, TOOL, verb="lock")
+            wait_until(outer.out, "the command to start")
+            writer = self.queue_up("lock", path, "true")
+            go.touch()
+            self.assertEqual((outer.wait(), outer.out(), writer.wait()), (status, "in\n", 0))
+            self.assertIn("would wait for itself, because a writer is waiting", outer.err())
+
+    def test_a_shared_lock_inside_another_shared_lock_waits_for_a_writer(self):
+        writer = self.holder("/m")
+        outer = self.elect("/l", "-s", "--", TOOL, "lock", "/m", "-s", "true", verb="lock")
+        wait_until(lambda: len(self.who("/m")["contenders"]) == 2, "the inner call to join")
+        writer.send(signal.SIGTERM)
+        self.assertEqual(outer.wait(), 0)
+
     def test_release_names_a_call_that_still_waits(self):
         self.holder("/l")
         waiter = self.queue_up("reserve", "/l", "run", "--idle-limit", "never")

@@ -38,6 +38,10 @@ struct acquisition {
   holder_place place = holder_place::queue;
   bool checks_left_paths = true;  ///< See check_for_left_paths().
   blockers blocked_by = {};
+  /// The holders beside which the call can hold. If it runs under one of them, a later writer could block it for ever. It
+  /// therefore uses `start_nested`, which fails with `cancelled` instead of waiting.
+  blockers shares_with = {};
+  decltype(start) start_nested = {};
 };
 
 enum class lock_kind { exclusive, shared };

@@ -44,7 +44,7 @@ started), or one of these:
   1    The job is not done, and may not run now: --attempts, --retry-delay or --missed skip forbids
        it, another schedule has closed the firing, or this host's time zone is not the job's.
        Also: a job's success could not be recorded, or zkr runs under the same lock, and would
-       wait for itself without a limit.
+       wait for itself without a limit. A shared lock inside a shared one does so only behind a writer.
   2    A usage error. --schedule needs --time-zone if TZ, CRON_TZ and the system's zone disagree.
   110  The lock was not acquired, because --timeout passed, a signal arrived, or --try found the
        lock taken. -E selects another status. After Ctrl-C, zkr ends by SIGINT instead.

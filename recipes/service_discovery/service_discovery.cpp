@@ -76,8 +76,7 @@ void start_instance(const operations& client, const persistent_node_options& nod
     return data;
   };
   checked(node.data);
-  // The service's znode is a container, so that a service without instances is not listed for ever.
-  recipes::start_plain_registration(client, node, std::move(done), wait, std::move(checked), create_mode::container);
+  recipes::start_plain_registration(client, node, std::move(done), wait, std::move(checked));
 }
 
 result<service_registration> registered(result<registration> kept, service_instance instance) {

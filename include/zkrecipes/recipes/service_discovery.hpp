@@ -52,7 +52,7 @@ class [[nodiscard]] service_registration : public registration {
 /// Options for service_discovery.
 struct service_discovery_options {
   /// Curator's base path. Each service is a child of it, and each instance is a child of its service. A missing base path is
-  /// created as a persistent znode. A missing service is created as a container, which the server deletes after its last instance.
+  /// created as a persistent znode. So is a missing service, which therefore keeps its ACL without instances.
   std::string base_path;
   rival_node rival = rival_node::wait;  ///< What a registration does if another session already has the instance ID.
   acl_list acl = {};  ///< ACL for the instances' znodes. If it is empty, client_options::default_acl is used.

@@ -26,8 +26,6 @@ struct registration_settings {
   create_mode mode = create_mode::ephemeral;
   acl_list acl = {};
   acl_list parent_acl = {};
-  /// Of the znode's parent, if that is missing: container or persistent. Its ancestors are always persistent.
-  create_mode parent_mode = create_mode::persistent;
   /// A persistent node that counts the registrations under `path`, and guards them. Empty: there is none.
   std::string generation_path = {};
   /// Frees what the next registration needs. It is called on any thread, at least once, as soon as the application gives the

@@ -8,7 +8,7 @@ namespace zkr::recipes {
 
 void start_plain_registration(const operations& client, const persistent_node_options& options,
                               handler<registration> done, const call_options& wait,
-                              std::function<std::string(std::string)> complete_data, create_mode parent_mode) {
+                              std::function<std::string(std::string)> complete_data) {
   if (options.mode != create_mode::ephemeral && options.mode != create_mode::persistent) {
     return done(error(errc::invalid_argument, node_recipe, options.path, "mode: must be ephemeral or persistent"));
   }
@@ -22,8 +22,7 @@ void start_plain_registration(const operations& client, const persistent_node_op
                                  .complete_data = std::move(complete_data),
                                  .mode = options.mode,
                                  .acl = options.acl,
-                                 .parent_acl = options.parent_acl,
-                                 .parent_mode = parent_mode};
+                                 .parent_acl = options.parent_acl};
   start_registration(client, std::move(settings), std::move(judge), std::move(done), wait);
 }
 

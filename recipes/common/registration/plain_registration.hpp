@@ -12,10 +12,8 @@ inline constexpr std::string_view node_recipe = "persistent_node";
 /// Starts a registration without a generation znode, as persistent_node::start() describes it. `done` runs on the client's
 /// inner strand, or within this call.
 /// @param complete_data  See registration_settings::complete_data.
-/// @param parent_mode    See registration_settings::parent_mode.
 void start_plain_registration(const operations& client, const persistent_node_options& options,
                               handler<registration> done, const call_options& wait,
-                              std::function<std::string(std::string)> complete_data = {},
-                              create_mode parent_mode = create_mode::persistent);
+                              std::function<std::string(std::string)> complete_data = {});
 
 }  // namespace zkr::recipes

@@ -135,7 +135,7 @@ void registration_machine::make_claim(std::optional<std::int32_t> replaced) {
   if (node_.guarded() && !node_.generation()) return make_parents();
   begin_look();
   if (made_parents_ && !node_.guarded())
-    make_directory(parent_path(path()), {settings_.parent_mode, settings_.parent_acl});
+    make_directory(parent_path(path()), {create_mode::persistent, settings_.parent_acl});
   may_have_made_ = true;
   write_znode(node_.creation(wanted_.data, session_id(), replaced), &registration_machine::on_claimed);
   read_behind();
@@ -151,7 +151,7 @@ void registration_machine::make_parents() {
   if (!node_.guarded()) return make_claim();
   begin_look();
   make_directory(parent_path(settings_.generation_path), {create_mode::persistent, settings_.parent_acl});
-  make_directory(parent_path(path()), {settings_.parent_mode, settings_.parent_acl});
+  make_directory(parent_path(path()), {create_mode::persistent, settings_.parent_acl});
   const auto on_created = [this](settled<created> made) {
     if (made || made.is(errc::node_exists) || made.is(errc::no_node)) return;
     attempt_ = attempt::lacks_generation;

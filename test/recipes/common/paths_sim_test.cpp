@@ -49,7 +49,7 @@ TEST_F(recipe_paths, that_are_temporary_go_and_their_ancestors_stay) {
   }
 }
 
-TEST_F(recipe_paths, of_registrations_stay_except_for_the_name_of_a_service) {
+TEST_F(recipe_paths, of_registrations_stay) {
   persistent_node single(one, {.path = "/app/node/n"});
   membership group(one, {.path = "/app/group"});
   service_discovery services(one, {.base_path = "/app/services"});
@@ -60,7 +60,19 @@ TEST_F(recipe_paths, of_registrations_stay_except_for_the_name_of_a_service) {
         services.async_register_service({.name = "shop", .address = "10.0.0.1", .port = 80}, std::move(done));
       }).value();
   one.close();
-  EXPECT_THAT(what_stays(), UnorderedElementsAre("/app/node", "/app/group", "/app/services"));
+  EXPECT_THAT(what_stays(), UnorderedElementsAre("/app/node", "/app/group", "/app/services", "/app/services/shop"));
+}
+
+TEST_F(recipe_paths, of_a_service_go_if_they_were_created_as_containers) {
+  create("/app");
+  create("/app/run-17", create_mode::container);
+  service_discovery services(one, {.base_path = "/app"});
+  const auto registered =
+      wait_for<service_registration>(world, [&](auto done) {
+        services.async_register_service({.name = "run-17", .address = "10.0.0.1", .port = 80}, std::move(done));
+      }).value();
+  one.close();
+  EXPECT_THAT(what_stays(), IsEmpty());
 }
 
 TEST_F(recipe_paths, that_exist_as_containers_still_work) {

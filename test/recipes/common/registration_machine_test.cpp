@@ -109,11 +109,10 @@ TEST_F(RegistrationMachine, idle_cancel_and_shut_down_end) {
   EXPECT_EQ(m.tell(shut_down{}), (lines{"emit failed closed", "finish"}));
 }
 
-TEST_F(RegistrationMachine, looking_takes_mode_and_acls_from_the_settings) {
+TEST_F(RegistrationMachine, looking_takes_the_acls_from_the_settings) {
   auto with = settings();
   with.acl = read_acl();
   with.parent_acl = {{perms::all, "world", "parents"}};
-  with.parent_mode = create_mode::persistent;
   m.restart(make(with));
   EXPECT_EQ(m.tell(start{}), (lines{create + " acl anyone", read}));
   EXPECT_EQ(m.answer("create", errc::no_node), lines{});

@@ -184,7 +184,11 @@ int run_tool(int argc, char** argv) {
   note_parsed_options(app, line);
   if (const int ready = take_uri(line.with); ready != exit_status::ok) return ready;
   if (const int ready = take_library_variables(line.with); ready != exit_status::ok) return ready;
-  if (app.count("--servers") != 0) export_servers(line.with);
+  line.with.has_named_servers = app.count("--servers") != 0;
+  for (const char* const option : {"--tls", "--cacert", "--cert", "--key", "--config"}) {
+    if (line.with.tls && line.is_typed(option)) line.with.has_typed_tls = true;
+  }
+  export_servers(line.with);
   if (!line.with.login && line.is_typed("--password-file"))
     return usage_error(app, "--password-file needs a user name; give it with --login or ZKR_LOGIN_USER");
   if (const int ready = prepare_identity(line.with); ready != exit_status::ok) return ready;

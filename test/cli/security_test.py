@@ -3,6 +3,7 @@
 
 CERTIFICATES is a program that makes ca.pem, server.pem, alice.pem and others in a folder."""
 
+import re
 import shutil
 import subprocess
 import sys
@@ -86,6 +87,25 @@ class security(tool_test):
         words = ("--servers", f"localhost:{port}", "--cacert", self.file("ca.pem"), "--cert", self.file("alice.pem"))
         self.succeeds(*words, "ls", "/", env=system("MinProtocol=TLSv1"))
         self.fails(1, "protocol version", *words, "--timeout", f"{FACTOR}s", "ls", "/", env=system("MinProtocol=TLSv1.3"))
+
+    def test_a_command_gets_the_servers_only_together_with_tls(self):
+        secure = f"localhost:{self.serve('--port', '0', '--tls-port', '0')}"
+        ca, own = self.file("ca.pem"), self.file("alice.pem")
+        uri = f"zk://{secure}?tls_ca_file={ca}&tls_certificate_file={own}"
+        (self.folder / "defaults").write_text(f'cacert = "{ca}"\ncert = "{own}"\n', encoding="utf-8")
+        show = 'echo "[$ZKR_SERVERS]"'
+        for options, env, under_lock, under_watch in (
+                (["--servers", secure, "--cacert", ca, "--cert", own], {}, "", ""),
+                (["--servers", secure, "--config", self.file("defaults")], {}, "", ""),
+                (["--servers", uri], {}, "", uri),
+                (["--servers", secure, "--cert", own], {"ZKR_TLS_CA_FILE": ca}, secure, secure),
+                (["--cacert", ca, "--cert", own], {"ZKR_SERVERS": secure}, secure, secure),
+                (["--servers", self.servers], {}, self.servers, self.servers)):
+            with self.subTest(options):
+                self.env = {"ZKR_SERVERS": "", "ZKR_DEFAULT_ACL": "open"} | env
+                self.assertEqual(self.succeeds(*options, "lock", "/l", "-c", show), f"[{under_lock}]\n")
+                watch = self.start(TOOL, *options, "watch", "/l", "--exec", show, env=self.env)
+                self.assertEqual(wait_until(lambda: re.search(r"\[(.*)]", watch.out()), "the command")[1], under_watch)
 
     def test_who_we_are(self):
         port = self.serve("--port", "0", "--tls-port", "0")

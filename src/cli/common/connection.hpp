@@ -30,6 +30,8 @@ struct connection_settings {
   bool verbose = false;                 ///< What happens inside goes to standard error.
   client_options other;                 ///< What `servers` said beside them, as zk://HOSTS?NAME=VALUE.
   acl_list chroot_acl;                  ///< The value of --acl, for a chroot that the command creates.
+  bool has_named_servers = false;       ///< `servers` is not the default.
+  bool has_typed_tls = false;           ///< The command line has a TLS option or a file of defaults, and TLS is on.
   // See identity.hpp:
   std::optional<tls_options> tls;
   std::optional<login_options> login;

@@ -43,6 +43,14 @@ bool has_own_value(const connection_settings& with, const std::string& option) {
   return with.uri != variable_text("ZKR_SERVERS") && is_in_uri(with, option);
 }
 
+/// Whether a client that reads this environment uses TLS.
+bool environment_has_tls() {
+  constexpr std::array files{"ZKR_TLS_CA_FILE", "ZKR_TLS_CA_FOLDER", "ZKR_TLS_CERTIFICATE_FILE"};
+  constexpr auto on = std::to_array<std::string_view>({"true", "on", "yes", "1"});
+  return std::ranges::any_of(files, [](const char* name) { return !variable_text(name).empty(); }) ||
+         std::ranges::count(on, variable_text("ZKR_TLS")) != 0;
+}
+
 }  // namespace
 
 int take_library_variables(connection_settings& with) {
@@ -78,11 +86,19 @@ int take_library_variables(connection_settings& with) {
 }
 
 void export_servers(const connection_settings& with) {
+  if (!with.has_named_servers || (with.tls && !environment_has_tls())) return;
   if (variable_text("ZKR_SERVERS").empty()) ::setenv("ZKR_SERVERS", with.servers.c_str(), 1);
 }
 
+std::optional<std::string> servers_for_command(const connection_settings& with) {
+  const auto& own = with.uri.empty() ? with.servers : with.uri;
+  if (!with.has_typed_tls || environment_has_tls() || own == variable_text("ZKR_SERVERS")) return own;
+  const auto named = client_options::from_uri(own);
+  return named && named->tls ? std::optional(own) : std::nullopt;
+}
+
 int require_named_servers(const connection_settings& with) {
-  if (!variable_text("ZKR_SERVERS").empty() || !with.servers_problem.empty()) return exit_status::ok;
+  if (with.has_named_servers || !with.servers_problem.empty()) return exit_status::ok;
   return exit_with(exit_status::usage,
                    "no servers are named, and this command has no default; give --servers, or set ZKR_SERVERS, which "
                    "sudo and cron do not pass on");

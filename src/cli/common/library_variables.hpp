@@ -11,8 +11,11 @@ namespace zkr::cli {
 [[nodiscard]] int take_library_variables(connection_settings& with);
 
 /// Puts the hosts and the chroot that the user has named into ZKR_SERVERS, unless that is set, so that COMMAND inherits them.
+/// It does not if COMMAND would lack this process's TLS setting, and so send its password in the clear.
 void export_servers(const connection_settings& with);
-/// Rejects the default servers, after export_servers(). A lock on them would exclude no other host. @return an exit status.
+/// Returns the ZKR_SERVERS for the COMMAND of `zkr watch`, which may be a whole URI. It is unset if only an option turns TLS on.
+[[nodiscard]] std::optional<std::string> servers_for_command(const connection_settings& with);
+/// Rejects the default servers. A lock on them would exclude no other host. @return an exit status.
 [[nodiscard]] int require_named_servers(const connection_settings& with);
 
 /// Whether the user has given a session timeout. Servers may lower the default without a warning, because nobody has chosen it.

@@ -36,7 +36,8 @@ constexpr const char* watch_footer =
 
 With --exec, a shell runs COMMAND at the start if the znode exists, and after each change. COMMAND gets the data
 of the znode on standard input (empty after `removed`), and ZKR_PATH, ZKR_EVENT and ZKR_VERSION in its environment.
-ZKR_SERVERS is also set, so that a zkr inside COMMAND connects to the same servers.
+ZKR_SERVERS is also set, so that a zkr inside COMMAND connects to the same servers. It is not set if only an option
+of the command line turns TLS on, because COMMAND would then connect without TLS.
 Only one COMMAND runs at a time. If changes arrive while it is running, it runs once more, for the latest change.
 A failed COMMAND runs again only at the next change, unless you give --retry.
 Processes that COMMAND leaves running are terminated 3 s after it has exited.

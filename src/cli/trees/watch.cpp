@@ -5,6 +5,7 @@
 #include <limits>
 #include <memory>
 
+#include "cli/common/library_variables.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/run/command_loop.hpp"
@@ -107,7 +108,7 @@ void watch_loop::run_next() {
                        {"ZKR_EVENT", std::string(what.what)},
                        {"ZKR_VERSION", what.now ? std::to_string(what.now->stat.version) : ""},
                        {"ZKR_OUTER_CONFIG", defaults != nullptr ? std::optional<std::string>(defaults) : std::nullopt},
-                       {"ZKR_SERVERS", connection_.uri.empty() ? connection_.servers : connection_.uri}},
+                       {"ZKR_SERVERS", servers_for_command(connection_)}},
        .on_end = std::move(on_end)});
 }
 

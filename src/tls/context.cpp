@@ -136,7 +136,7 @@ bool use_system_settings() {
 
 constexpr const char* no_certificate = "it contains no certificate";
 
-// Each of the next three functions takes the text of a PEM file. It returns what is wrong with the text, or "".
+// Each of the next four functions takes the text of a PEM file. It returns what is wrong with the text, or "".
 
 std::string use_authorities(SSL_CTX* into, const std::string& text, bool name_them_to_clients) {
   std::string no_password;
@@ -158,6 +158,19 @@ std::string use_authorities(SSL_CTX* into, const std::string& text, bool name_th
   sk_X509_INFO_pop_free(all, X509_INFO_free);
   if (!added) return last_error();
   return used == 0 ? no_certificate : "";
+}
+
+std::string use_revocation_lists(SSL_CTX* into, const std::string& text) {
+  const auto from = reader_of(text);
+  std::string no_password;
+  while (X509_CRL* const next = PEM_read_bio_X509_CRL(from.get(), nullptr, give_password, &no_password)) {
+    const bool added = X509_STORE_add_crl(SSL_CTX_get_cert_store(into), next) == 1;
+    X509_CRL_free(next);
+    if (!added) return last_error();
+  }
+  if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) return last_error();
+  ERR_clear_error();
+  return "";
 }
 
 std::string use_chain(SSL_CTX* into, const std::string& text) {
@@ -189,6 +202,17 @@ std::string use_key(SSL_CTX* into, const std::string& text, std::string password
   return SSL_CTX_use_PrivateKey(into, key.get()) == 1 ? "" : last_error();
 }
 
+/// Lists the entries of the directories of `ca_folder`.
+std::vector<std::string> files_in(const std::string& directories) {
+  std::vector<std::string> found;
+  for (const std::string_view directory : detail::split(directories, ":")) {
+    std::error_code none;
+    for (std::filesystem::directory_iterator one(directory, none); !none && one != end(one); one.increment(none))
+      found.push_back(one->path());
+  }
+  return found;
+}
+
 }  // namespace
 
 std::string last_error() {
@@ -210,11 +234,7 @@ std::vector<context::stamp> context::look_at_files() const {
   };
   for (const std::string* file : {&files.ca_file, &files.certificate_file, &files.key_file}) look_at(*file);
   // OpenSSL reads each file of these directories only once, and overwriting a file does not change its directory.
-  for (const std::string_view directory : detail::split(files.ca_folder, ":")) {
-    std::error_code none;
-    for (std::filesystem::directory_iterator one(directory, none); !none && one != end(one); one.increment(none))
-      look_at(one->path());
-  }
+  for (const std::string& file : files_in(files.ca_folder)) look_at(file);
   return found;
 }
 
@@ -248,6 +268,14 @@ owned<SSL_CTX> context::read_files(std::string& problem) const {
   if (!files.ca_folder.empty() && SSL_CTX_load_verify_dir(made.get(), files.ca_folder.c_str()) != 1) {
     cause = last_error();
     return refuse(files.ca_folder, "cannot use this path as a directory of CA certificates");
+  }
+  // `openssl rehash` skips a file with several entries. Only its links make a certificate trusted, but every CRL counts.
+  for (const std::string& file : files_in(files.ca_folder)) {
+    std::error_code none;
+    std::string is_no_pem;
+    const auto text = std::filesystem::is_regular_file(file, none) ? read_pem_file(file, is_no_pem) : std::nullopt;
+    if (text && text->find("-----BEGIN X509 CRL") != std::string::npos) cause = use_revocation_lists(made.get(), *text);
+    if (!cause.empty()) return refuse(file, "cannot read the revocation lists in this file");
   }
   if (!files.ca_file.empty() || !files.ca_folder.empty()) {
     SSL_CTX_set_cert_verify_callback(made.get(), verify_with_intermediates, nullptr);

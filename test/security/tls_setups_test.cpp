@@ -116,6 +116,25 @@ TEST_F(tls_setup, a_revoked_certificate_or_intermediate_is_rejected) {
   EXPECT_THAT(refusal({.ca_folder = folder}), HasSubstr("revoked"));
 }
 
+TEST_F(tls_setup, a_folder_gives_the_revocation_lists_of_every_file_but_only_its_linked_certificates) {
+  std::filesystem::create_directories(folder / "cas" / "directory");
+  const tls_options tls{.ca_folder = folder / "cas"};
+  (void)write("cas/README", "Our CAs\n");
+  (void)write("cas/retired.pem", contents_of(root.file()) + root.revocation_list({}));
+  EXPECT_THAT(refusal(tls), HasSubstr("unable to get local issuer"));
+  (void)write("cas/" + root.hashed_name(), contents_of(root.file()));
+  EXPECT_EQ(refusal(tls), "");
+  for (const auto& other : {contents_of(issuer.file()), sibling.revocation_list({})}) {
+    (void)write("cas/shared.pem", other + issuer.revocation_list({leaf}));
+    EXPECT_THAT(refusal(tls), HasSubstr("revoked"));
+  }
+  (void)write("cas/shared.pem", issuer.revocation_list({leaf}).substr(0, 100));
+  const auto made =
+      connect_natively({.hosts = zookeeper.hosts(), .tls = tls, .default_acl = open_acl()}, {.timeout = 30s});
+  ASSERT_FALSE(made);
+  EXPECT_THAT(made.error().message(), HasSubstr("shared.pem: cannot read the revocation lists"));
+}
+
 TEST_F(tls_setup, an_authority_needs_no_revocation_list_because_another_has_one) {
   for (const auto& lists : {root.revocation_list({sibling.file()}), issuer.revocation_list({}),
                             contents_of(sibling.file()) + sibling.revocation_list({leaf})}) {

@@ -949,6 +949,15 @@ class holds(transfer_test):
         wait_until(lambda: self.zkr("mirror", "/app", "/mirror").returncode == 0, "both to expire")
         self.assertNotIn("not copied", self.warnings("cp", "/app", "/copy"))
 
+    def test_rm_keeps_an_expired_reservation_that_is_renewed_meanwhile(self):
+        for top, recursive in ("/a", True), ("/b", False):
+            self.reserve(f"{top}/l", f"{FACTOR}s")
+            znode = f"{top}/l/" + self.succeeds("ls", f"{top}/l").strip()
+            wait_until(lambda: self.zkr("mirror", top, "/mirror", "-n").returncode == 0, "the reservation to expire")
+            self.beside(lambda: self.reserve(f"{top}/l", f"{FACTOR}s"), deletion_of(znode), "rm", *(["-r", top] if recursive else [znode]))
+            self.succeeds("stat", znode)
+            wait_until(lambda: self.zkr("rm", "-r", top).returncode == 0, "the reservation to expire again")
+
 
 class mass_deletions(transfer_test):
     def fill(self, top, count):

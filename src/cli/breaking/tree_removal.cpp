@@ -44,7 +44,10 @@ result<scanned_tree> scan_tree(const operations& on, std::optional<duration> tim
 }
 
 /// Fails if a process relies on a znode of the tree, and a takeover cannot make it give that znode up.
-result<void> check_reliance(const operations& on, const connection_settings& settings, const scanned_tree& tree) {
+/// @return The expired reservations.
+result<znode_versions> check_reliance(const operations& on, const connection_settings& settings,
+                                      const scanned_tree& tree) {
+  znode_versions expired;
   const auto& root = tree.znodes.front().path;
   reliance_check users(on, &settings);
   for (const auto& [path, stat] : tree.ephemerals) {
@@ -53,9 +56,10 @@ result<void> check_reliance(const operations& on, const connection_settings& set
   for (const auto& [path, mzxid] : tree.znodes) {
     const auto ephemeral = tree.ephemerals.find(path);
     const auto stat = ephemeral != tree.ephemerals.end() ? ephemeral->second : stat_t{.mzxid = mzxid};
-    if (auto checked = users.check(znode_action::remove, path, stat, root); !checked) return checked;
+    if (auto checked = users.check(znode_action::remove, path, stat, root); !checked) return checked.error();
+    if (const auto version = users.expired_version(path); version != any_version) expired.emplace(path, version);
   }
-  return {};
+  return expired;
 }
 
 /// The ephemeral znodes and their ancestors go last and together, so that their owners have no time to create them again.
@@ -119,9 +123,10 @@ result<void> tree_removal::remove_in_rounds(const std::string& root) {
   for (int round = 0;; ++round) {
     if (was_interrupted()) return error(errc::cancelled, "remove", root, "interrupted by a signal");
     const auto began = boot_clock::now();
-    const auto tree = scan_tree(on, settings_.timeout, root, round == 0);
+    auto tree = scan_tree(on, settings_.timeout, root, round == 0);
     if (!tree) return round > 0 && tree.error().code() == errc::no_node ? result<void>() : tree.error();
-    if (auto checked = is_break_ ? result<void>() : check_reliance(on, settings_, *tree); !checked) return checked;
+    const auto expired = is_break_ ? result<znode_versions>(znode_versions()) : check_reliance(on, settings_, *tree);
+    if (!expired) return expired.error();
     bool has_acted = false;
     if (!tree->ephemerals.empty()) {
       if (!locks) locks.emplace(settings_, with_, on, signals(), stop_);
@@ -140,7 +145,8 @@ result<void> tree_removal::remove_in_rounds(const std::string& root) {
       if (!at_once && removed_ == 0) {  // A single transaction is its own check.
         if (auto checked = check_before_deleting(on, settings_.timeout, *tree, round == 0); !checked) return checked;
       }
-      const auto deleted = delete_tree(on, *tree, at_once);
+      auto deleted = delete_expired(on, *expired, *tree);
+      if (deleted.has_value() && *deleted) deleted = delete_tree(on, *tree, at_once);
       if (!deleted.has_value()) return deleted.error();
       if (*deleted) return {};
       ++deletions;
@@ -153,6 +159,21 @@ result<void> tree_removal::remove_in_rounds(const std::string& root) {
                                has_acted ? "taking locks" : "creating znodes"));
     }
   }
+}
+
+// The owner can renew an expired reservation at any time. The next round then refuses to delete it.
+result<bool> tree_removal::delete_expired(operations on, const znode_versions& expired, scanned_tree& tree) {
+  for (const auto& [path, version] : expired) {
+    const auto gone = on.remove(path, version);
+    if (gone) ++removed_;
+    const auto code = code_of(gone);
+    if (gone || code == errc::no_node) continue;
+    if (gone.error().outcome() == outcome::unknown) is_count_exact_ = false;
+    const bool may_pass = code == errc::bad_version || code == errc::not_empty || zkr::detail::is_temporary(code);
+    return may_pass ? result<bool>(false) : gone.error();
+  }
+  if (!expired.empty()) std::erase_if(tree.znodes, [&expired](const auto& one) { return expired.contains(one.path); });
+  return true;
 }
 
 result<bool> tree_removal::delete_tree(const operations& on, const scanned_tree& tree, bool at_once) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <map>
 #include <optional>
 #include <stop_token>
 #include <string>
@@ -10,6 +11,7 @@
 namespace zkr::cli {
 
 struct scanned_tree;
+using znode_versions = std::map<std::string, std::int32_t>;
 
 /// `zkr rm -r`: deletes trees, after it has taken their locks from the holders.
 class tree_removal {
@@ -29,6 +31,8 @@ class tree_removal {
 
  private:
   [[nodiscard]] result<void> remove_in_rounds(const std::string& root);
+  /// Deletes the expired reservations, and takes them out of `tree`. @return False if one may be left.
+  [[nodiscard]] result<bool> delete_expired(operations on, const znode_versions& expired, scanned_tree& tree);
   [[nodiscard]] result<bool> delete_tree(const operations& on, const scanned_tree& tree, bool at_once);
   /// From the first call on, a signal no longer kills the process, so that it can undo what it has done to a lock.
   signal_source& signals();

@@ -190,10 +190,9 @@ std::string check(const removal_arguments& given) {
 
 /// Returns the paths that can be deleted without asking an owner, and passes the error of each other one to `reject`.
 template <typename Reject>
-std::vector<std::string> paths_not_in_use(const connection_settings& settings, client& with,
-                                          const std::vector<std::string>& paths, const Reject& reject) {
+std::vector<std::string> paths_not_in_use(reliance_check& users, client& with, const std::vector<std::string>& paths,
+                                          const Reject& reject) {
   std::vector<std::string> unused;
-  reliance_check users(with, &settings);
   request_window window;
   for (const std::string& path : paths) {
     const auto take = [&](const result<stat_t>& stat) {
@@ -220,7 +219,8 @@ int remove(const connection_settings& settings, client& with, removal_arguments 
     if (!removed)
       status = complain(removed.error(), has_children ? "use --recursive to delete its descendants too" : "");
   };
-  if (!given.recursive) given.paths = paths_not_in_use(settings, with, given.paths, take);
+  reliance_check users(with, &settings);
+  if (!given.recursive) given.paths = paths_not_in_use(users, with, given.paths, take);
   tree_removal trees(settings, with);
   for (const std::string& path : given.paths) {
     if (given.recursive) {
@@ -242,7 +242,8 @@ int remove(const connection_settings& settings, client& with, removal_arguments 
         return exit_with(status, "rm: skipped {}, because the server does not respond", counted(left, "other path"));
       }
     } else if (window.admit()) {
-      with.async_remove(path, given.version, window.then<void>(take));
+      const auto version = given.version != any_version ? given.version : users.expired_version(path);
+      with.async_remove(path, version, window.then<void>(take));
     }
   }
   (void)window.finish();

@@ -10,6 +10,7 @@
 #include "cli/common/server_clock.hpp"
 #include "cli/common/text.hpp"
 #include "core/subtree.hpp"
+#include "recipes/common/queue/reservation_name.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
@@ -53,6 +54,13 @@ result<void> reliance_check::check(znode_action action, std::string_view path, c
   if (asked.covers(answer->root) && std::ranges::any_of(enclosing_holders(), is_own)) return {};
   return error(errc::invalid_state, action == znode_action::remove ? "remove" : "set", {},
                fmt::format("{} {}", path, answer->text));
+}
+
+std::int32_t reliance_check::expired_version(const std::string& path) const {
+  const auto known = recipes::is_reservation(path) ? nodes_.find(path) : nodes_.end();
+  if (known == nodes_.end()) return any_version;
+  const auto& found = known->second;
+  return found && found->stat.mzxid != 0 && found->stat.num_children == 0 ? found->stat.version : any_version;
 }
 
 void reliance_check::add_ephemeral(std::string_view path) {

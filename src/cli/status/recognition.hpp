@@ -35,6 +35,9 @@ class reliance_check {
   void add_ephemeral(std::string_view path);
   /// See znode_facts::get.
   [[nodiscard]] const node* get(const std::string& path);
+  /// Returns the version at which check() has found this znode to be an expired reservation, or else `any_version`. A renewal
+  /// raises that version.
+  [[nodiscard]] std::int32_t expired_version(const std::string& path) const;
   /// The first error of a request.
   [[nodiscard]] const result<void>& status() const noexcept { return status_; }
 

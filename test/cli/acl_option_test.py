@@ -210,6 +210,17 @@ class bundled(tool_test):
         self.succeeds("acl", "set", "/", "auth::cdrwa", env=ANN)
         self.fails(1, "or use --allow-open", "cp", "/open", "/hidden", env=ANN)
 
+    def test_a_private_default_acl_keeps_open_copies_from_a_protected_root(self):
+        self.succeeds("create", "/open", "secret")
+        exported = self.succeeds("export", "/open").replace("/open", "/new").encode()
+        self.succeeds("cp", "/open", "/early", env=CREATOR)
+        self.succeeds("acl", "set", "/", "auth::cdrwa", "world:anyone:r", env=ANN)
+        for line in "cp /open /new", "mv /open /new", "mirror /open /new", "import":
+            self.fails(1, "or use --allow-open", *line.split(), data=exported, env=CREATOR)
+        self.assertEqual(self.zkr("cp", "/open", "/early", "--replace", env=CREATOR).returncode, 0)
+        self.succeeds("cp", "/open", "/allowed", "--allow-open", env=CREATOR)
+        self.succeeds("cp", "/open", "/chosen", env=ANN | {"ZKR_DEFAULT_ACL": "open"})
+
     def test_holders_inherit_the_acl_of_a_protected_tree(self):
         for number, (words, created) in enumerate(HOLDERS.items()):
             with self.subTest(words):

@@ -52,9 +52,12 @@ result<target_znode> find_nearest_znode(const importer& work, std::string_view p
 }
 
 /// Whether a copy is more public than the tree that it joins. An open part of a protected source stays open on purpose.
-bool opens_tree(const node_source& source, const node_source::entry& copy, const target_znode& above) {
-  // Many ensembles protect only their root, and leave the applications below it open.
-  if (above.path == "/" && (above.public_perms & perms::read) != 0) return false;
+bool opens_tree(const importer& work, const node_source::entry& copy, const target_znode& above) {
+  // Many ensembles protect only their root, and leave the applications below it open. ZKR_DEFAULT_ACL can say otherwise.
+  const acl_list& setting = work.target_end().settings.other.default_acl;
+  const bool wants_protection = !setting.empty() && public_permissions(setting) != perms::all;
+  if (above.path == "/" && (above.public_perms & perms::read) != 0 && !wants_protection) return false;
+  const node_source& source = work.source();
   const auto own_parent =
       copy.parent == node_source::no_parent ? perms::all : source.entries()[copy.parent].public_perms;
   return !detail::exposes_children(above.public_perms) && (copy.public_perms & own_parent & ~above.public_perms) != 0;
@@ -77,7 +80,7 @@ result<void> check_new_znode(const importer& work, const node_source::entry& ent
         is_protected ? fmt::format("{} is protected", above.path) : "this client has credentials or ZKR_DEFAULT_ACL",
         entry.line));
   }
-  if (opens_tree(work.source(), entry, above)) return opening_refusal(entry, above);
+  if (opens_tree(work, entry, above)) return opening_refusal(entry, above);
   return {};
 }
 

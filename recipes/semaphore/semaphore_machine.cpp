@@ -101,7 +101,9 @@ void semaphore_machine::request_leases(lasting how_long, const leases_reaction& 
       shared->emplace(leases ? result<reply_value>(*leases) : result<reply_value>(leases.error()));
     });
   }
-  send(check_exists{directory_}, [this, how_long, then, local, shared, seen = local->interruptions] {
+  send(check_exists{path()}, [this, how_long, then, local, shared, seen = local->interruptions](settled<stat_t> own) {
+    // We have znodes in both `locks` and `leases`, so a lock's znode would be a third child.
+    if (how_long == lasting::state && own && own->num_children == 2) has_no_rival_ = true;
     if (!*shared || local->interruptions != seen) return request_leases(how_long, then, shared.get());
     then(settled<child_list>(**shared));
   });
@@ -114,6 +116,7 @@ void semaphore_machine::on_turn() {
   keep_warm(true);
   give_leases_back();
   stems_.clear();
+  has_no_rival_ = false;
   // Without the internal lock, many contenders of this client may be here at once, so they share a later listing.
   lists_after_creates_ = has_overtaken_ && sharers() != nullptr;
   for (std::size_t i = 0; i < count_; ++i) {
@@ -121,6 +124,7 @@ void semaphore_machine::on_turn() {
     create_sequential(join_path(directory_, stem), &semaphore_machine::on_lease);
   }
   if (lists_after_creates_) return;
+  ask_behind(list_children{path()}, &semaphore_machine::on_path_listed);
   ask_behind(list_children{directory_}, [this](settled<child_list> children) {
     lists_after_creates_ = leases_.size() < count_;  // one of them has to be sent again
     if (!lists_after_creates_ && has_to_wait(children)) watch_leases();
@@ -139,8 +143,14 @@ void semaphore_machine::on_lease(settled<created> made) {
   go_on(counting_leases);
 }
 
+/// Settles the usual case without a round trip of its own. has_to_wait() deals with the others.
+void semaphore_machine::on_path_listed(settled<child_list> children) {
+  has_no_rival_ = children && rivals_among(children->names, rival_kind::lock).empty();
+}
+
 void semaphore_machine::list_leases() {
   enter(counting_leases);
+  if (!has_no_rival_ && sharers() == nullptr) ask(list_children{path()}, &semaphore_machine::on_path_listed);
   request_leases(lasting::state, [this](settled<child_list> children) {
     if (has_to_wait(children)) watch_leases();
   });
@@ -166,6 +176,9 @@ bool semaphore_machine::has_to_wait(settled<child_list> children) {
                      "the server did not give the znode a sequence number"));
   } else if (place == 0) {
     on_turn();
+  } else if (!has_no_rival_) {
+    enter(counting_leases);
+    look_for_rivals({path(), rival_kind::lock, [this] { list_leases(); }});
   } else if (const auto limit = lowest_limit(*children); place <= limit && leaves_room_for_overtaken(*children)) {
     const auto& [last, czxid] = *std::max_element(leases_.begin(), leases_.end(),
                                                   [](const auto& a, const auto& b) { return a.second < b.second; });

@@ -44,6 +44,7 @@ class semaphore_machine final : public queue_machine {
   void look_for_room(std::span<const contender> up_to_ours);
   void request_leases(lasting how_long, const leases_reaction& then, const shared_leases* outdated = nullptr);
   void on_lease(settled<created> made);
+  void on_path_listed(settled<child_list> children);
   void list_leases();
   void watch_leases();
   [[nodiscard]] bool has_to_wait(settled<child_list> children);

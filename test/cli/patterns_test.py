@@ -61,7 +61,7 @@ class patterns(contenders_test):
                 wait_until(holder.out, "the holder")
                 rival = self.hold(second, f"/l{number}")
                 self.assertEqual((rival.wait(), rival.out()), (1, ""))
-                self.assertIn("give all processes --permits, or none", rival.err())
+                self.assertIn("use the same recipe in all processes", rival.err())
                 holder.send(signal.SIGTERM)
                 holder.wait()
                 wait_until(self.hold(second, f"/l{number}").out, "the command, once the other kind is gone")

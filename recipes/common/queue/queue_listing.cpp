@@ -40,6 +40,7 @@ queue_listing sort_queue(const std::vector<std::string>& names, const std::vecto
   auto sorted = sort_contenders(names, markers);
   queue_listing all{std::move(sorted.ordered), {}, {}};
   for (auto& name : sorted.unknown) {
+    all.has_leases = all.has_leases || name == lease_directory;
     if (auto other = as_foreign_contender(name)) {
       if (!is_reader || other->marker != kazoos_reader_marker) all.foreign.push_back(*std::move(other));
     } else if (const auto sequence = trailing_sequence(name)) {

@@ -19,6 +19,7 @@ struct queue_listing {
   std::vector<foreign_contender> foreign;  ///< In no particular order.
   std::vector<contender> unknown;          ///< The other children whose names end in a sequence number.
   std::vector<std::string> pause = {};     ///< The flag and the record of a pause. Only sort_election() finds them.
+  bool has_leases = false;                 ///< A child has the name of the directory of a semaphore's leases.
 };
 
 /// Sorts the children of a queue whose own contenders have these `markers`.

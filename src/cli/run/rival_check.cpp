@@ -6,7 +6,6 @@
 #include <map>
 
 #include "cli/status/recognition.hpp"
-#include "client/holder_names.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
@@ -20,29 +19,16 @@ class rival_search {
   result<void> run(holder_place place) {
     auto markers = own_.patterns_beside(others_than(recipes::lease_marker));
     if (!own_.own_pattern.empty()) markers.push_back(own_.own_pattern);
-    const auto leases = join_path(own_.path, recipes::lease_directory);
     for (const auto& child : children_of(own_.path)) {
       const auto has = [&child](const std::string& marker) { return has_marker(child, marker); };
-      if (std::any_of(markers.begin(), markers.end(), has)) {
-        if (place == holder_place::leases && (detail::holds_without_session(child) || is_live(child, "lock")))
-          reject(child, "it belongs to a lock or an election, so give all processes --permits, or none");
-      } else if (child == leases && place == holder_place::queue) {
-        look_for_permits(leases);
-      } else if (const auto pattern = stranger_pattern(child); pattern && is_live(child, *pattern)) {
+      if (std::any_of(markers.begin(), markers.end(), has)) continue;
+      if (const auto pattern = stranger_pattern(child); pattern && is_live(child, *pattern))
         reject(child, place == holder_place::queue ? stranger_advice(*pattern) : "give the semaphore another path");
-      }
     }
     return found_;
   }
 
  private:
-  void look_for_permits(const std::string& leases) {
-    for (const auto& child : children_of(leases)) {
-      if (has_marker(child, recipes::lease_marker) && is_live(child, "permit"))
-        reject(child, "it belongs to a semaphore, so give all processes --permits, or none");
-    }
-  }
-
   std::vector<std::string> children_of(const std::string& directory) {
     auto listed = on_.children(directory, {}, wait_);
     if (!listed) {

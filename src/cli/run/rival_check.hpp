@@ -12,8 +12,8 @@ enum class holder_place {
   claim,   ///< At the path itself, which therefore has no other users.
 };
 
-/// Looks for a live contender on the same path that the recipe has not waited for: one with an unknown name, a semaphore
-/// beside a lock, or the reverse. Call it after the grant. Of two processes that do so, at least one then sees the other.
+/// Looks for a live contender on the same path that the recipe has not waited for, because its name is unknown. Call it
+/// after the grant. The recipes themselves find a semaphore beside a lock.
 ///
 /// @par Errors  invalid_state, with a detail for the user, if there is such a contender. Also the errors of requests.
 [[nodiscard]] result<void> check_for_rivals(operations on, const contender_options& own, holder_place place,

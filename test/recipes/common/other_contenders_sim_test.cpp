@@ -103,6 +103,65 @@ TEST_F(other_contenders, of_an_unknown_kind_are_reported_once_for_each_kind) {
   EXPECT_THAT(reports->all, SizeIs(2));
 }
 
+TEST_F(other_contenders, of_a_semaphore_make_every_lock_and_election_fail_until_they_are_gone) {
+  auto first = take(1).value();
+  const auto refused = acquire(mutex(two, {.path = "/l"}));
+  ASSERT_EQ(code_of(refused), errc::invalid_state);
+  EXPECT_THAT(refused.error().message(), HasSubstr("it belongs to a semaphore"));
+  EXPECT_EQ(code_of(read()), errc::invalid_state);
+  EXPECT_EQ(code_of(campaign()), errc::invalid_state);
+  EXPECT_EQ(code_of(campaign(1)), errc::invalid_state);
+  world.run_for(1s);
+  EXPECT_TRUE(first.held());
+  first = {};
+  create("/l/leases/_c_copied-lease-", create_mode::persistent_sequential);
+  EXPECT_EQ(code_of(acquire(mutex(one, {.path = "/l"}))), errc::ok);
+}
+
+TEST_F(other_contenders, of_every_known_kind_make_a_semaphore_fail_only_if_they_are_live) {
+  for (const char* name :
+       {"3fa__lock__", "3fa__rlock__", "_c_3fa-lock-", "_c_3fa-latch-", "_c_3fa-__WRIT__", "_c_3fa-__READ__"}) {
+    SCOPED_TRACE(name);
+    const auto theirs = put(name);
+    EXPECT_EQ(code_of(take(2)), errc::invalid_state);
+    remove(theirs);
+    create(std::string("/l/") + name, create_mode::persistent_sequential);
+    put("block-");
+    EXPECT_EQ(code_of(take(2)), errc::ok);
+  }
+  world.run_for(1s);
+  EXPECT_THAT(world.nodes("/l/leases/"), IsEmpty());
+}
+
+TEST_F(other_contenders, keep_their_place_when_a_semaphore_fails_beside_them) {
+  auto first = acquire(mutex(two, {.path = "/l", .own_lock_pattern = "turn-"})).value();
+  held_lock next;
+  mutex(two, {.path = "/l", .own_lock_pattern = "turn-"}).async_acquire([&](auto got) {
+    next = std::move(got).value();
+  });
+  world.run_for(1s);
+  EXPECT_EQ(code_of(take(1)), errc::invalid_state);
+  first = {};
+  EXPECT_TRUE(world.run_until([&] { return next.held(); }));
+}
+
+TEST_F(other_contenders, never_hold_together_with_a_semaphore_that_starts_at_about_the_same_time) {
+  for (int lead = -20; lead <= 20; ++lead) {
+    const auto path = "/race" + std::to_string(lead);
+    std::optional<result<held_lock>> lock;
+    std::optional<result<permit>> taken;
+    const auto start = [&](bool is_lock) {
+      if (is_lock) return mutex(one, {.path = path}).async_acquire([&](auto got) { lock = std::move(got); });
+      semaphore(two, {.path = path}).async_acquire([&](auto got) { taken = std::move(got); });
+    };
+    start(lead < 0);
+    world.run_for(std::abs(lead) * 250us);
+    start(lead >= 0);
+    ASSERT_TRUE(world.run_until([&] { return lock.has_value() && taken.has_value(); }));
+    EXPECT_FALSE(lock->has_value() && taken->has_value()) << lead;
+  }
+}
+
 TEST_F(other_contenders, of_a_semaphore_impose_the_lowest_number_of_permits) {
   auto low = take(2).value();
   const auto high = take(4).value();

@@ -132,7 +132,7 @@ TEST_F(Semaphores, only_the_first_in_line_watches_the_leases) {
   EXPECT_TRUE(soon(0, 1));
 }
 
-TEST_F(Semaphores, costs_six_requests_a_cycle_without_contention) {
+TEST_F(Semaphores, costs_seven_requests_a_cycle_without_contention) {
   permits(one, 1).acquire().value().release({}).value();  // the directories are there, the lease is warm
   ASSERT_TRUE(soon(0, 0));
   const auto count = [&](int code) { return zk.statistics().requests[code]; };
@@ -143,7 +143,7 @@ TEST_F(Semaphores, costs_six_requests_a_cycle_without_contention) {
   constexpr int cycles = 10;
   for (int i = 0; i < cycles; ++i) permits(one, 1).acquire().value().release({}).value();
   EXPECT_EQ(count(create2) - creates, 2 * cycles);
-  EXPECT_EQ(count(list) - lists, 2 * cycles);
+  EXPECT_EQ(count(list) - lists, 3 * cycles);
   EXPECT_TRUE(eventually([&] { return count(remove) - removes == 2 * cycles; }));
 }
 

@@ -22,9 +22,9 @@ struct SemaphoreMachine : ::testing::Test {
   const std::string younger = "_c_cc-lease-0000000012";
   const std::string earlier = "_c_x-1of2-lock-0000000003";
   const lines lining_up = {"create /s/locks/_c_u1-1of2-lock- ephemeral_sequential 'me'", "list /s/locks"};
-  const lines take = {"create /s/leases/_c_u2-permits=2-lease- ephemeral_sequential 'me'", "list /s/leases"};
+  const lines take = {"create /s/leases/_c_u2-permits=2-lease- ephemeral_sequential 'me'", "list /s", "list /s/leases"};
   const std::string take_another = "create /s/leases/_c_u3-permits=2-lease- ephemeral_sequential 'me'";
-  const lines take_again = {"remove " + lease_path + " -1", take_another, take[1]};
+  const lines take_again = {"remove " + lease_path + " -1", take_another, take[1], take[2]};
   const lines give_lock_back = {"remove " + lock + " -1", "cold"};
   const std::string grant = "grant " + lease_path + " 70 check " + lease_path + " -1";
   const lines look_again = {"fence /s/leases", "list /s/leases"};
@@ -59,7 +59,9 @@ struct SemaphoreMachine : ::testing::Test {
   void listing() {
     taking();
     EXPECT_EQ(m.answer("create", made(lease_path)), lines{});
+    finding_no_lock();
   }
+  void finding_no_lock() { EXPECT_EQ(m.answer("list /s", names({"locks", "leases"})), lines{}); }
   void settling() {
     taking();
     EXPECT_EQ(m.lose("create"), look_again);
@@ -203,32 +205,35 @@ TEST_F(SemaphoreMachine, taking_makes_the_lease_and_lists_behind_it) { listing()
 
 TEST_F(SemaphoreMachine, taking_several_makes_them_back_to_back) {
   m.restart(make(2, 2));
-  taking({take[0], take_another, take[1]});
+  taking({take[0], take_another, take[1], take[2]});
   const std::string next = "_c_u3-permits=2-lease-0000000010";
   EXPECT_EQ(m.tell(reply{first_create, made(lease_path)}), lines{});
   EXPECT_EQ(m.answer("create", made("/s/leases/" + next, 71)), lines{});
+  finding_no_lock();
   EXPECT_EQ(m.answer("list", names({lease, next})),
             (lines{"grant /s/leases/" + next + " 71 check /s/leases/" + next + " -1"}));
 }
 
 TEST_F(SemaphoreMachine, taking_several_of_which_one_comes_later_counts_behind_that_one) {
   m.restart(make(2, 2));
-  taking({take[0], take_another, take[1]});
+  taking({take[0], take_another, take[1], take[2]});
   const std::string other = "_c_u3-permits=2-lease-0000000008";
   EXPECT_EQ(m.answer(take[0], errc::throttled), lines{take[0]});
   EXPECT_EQ(m.answer(take_another, made("/s/leases/" + other, 69)), lines{});
+  finding_no_lock();
   EXPECT_EQ(m.answer("list", names({other})), lines{}) << "it is older than one of ours";
-  EXPECT_EQ(m.answer(take[0], made(lease_path)), lines{take[1]});
+  EXPECT_EQ(m.answer(take[0], made(lease_path)), lines{take[2]});
   EXPECT_EQ(m.answer("list", names({other, lease})), lines{grant}) << "by the youngest";
 }
 
 TEST_F(SemaphoreMachine, taking_no_node_makes_the_directory_in_the_same_flight) {
   taking();
-  const lines with_directory = {"create /s persistent ''", "create /s/leases persistent ''", take[0], take[1]};
+  const lines with_directory = {"create /s persistent ''", "create /s/leases persistent ''", take[0], take[1], take[2]};
   EXPECT_EQ(m.answer("create", errc::no_node), with_directory);
   EXPECT_EQ(m.answer("create /s p", errc::node_exists), lines{});
   EXPECT_EQ(m.answer("create /s/leases p", made("/s/leases")), lines{});
   EXPECT_EQ(m.answer("create /s/leases/_c", made(lease_path)), lines{});
+  finding_no_lock();
   EXPECT_EQ(m.answer("list", names({lease})), (lines{grant}));
 }
 
@@ -282,8 +287,9 @@ TEST_F(SemaphoreMachine, taking_cancel_and_a_lost_reply_looks_and_removes) {
 TEST_F(SemaphoreMachine, settling_keeps_what_is_found) {
   settling();
   EXPECT_EQ(m.answer("fence", reply_value{}), lines{});
-  EXPECT_EQ(m.answer("list", names({first, lease})), (lines{"exists " + lease_path, take[1]}));
+  EXPECT_EQ(m.answer("list", names({first, lease})), (lines{"exists " + lease_path, take[1], take[2]}));
   EXPECT_EQ(m.answer("exists", stat_of(ours, 70)), lines{});
+  finding_no_lock();
   EXPECT_EQ(m.answer("list", names({first, lease})), lines{grant});
 }
 
@@ -307,6 +313,28 @@ TEST_F(SemaphoreMachine, settling_without_the_fence_proves_nothing) {
 // ---- listing, arming, waiting ---------------------------------------------------------------------------------------
 
 TEST_F(SemaphoreMachine, listing_among_the_first_asks_for_the_grant) { granting(); }
+
+TEST_F(SemaphoreMachine, listing_beside_a_live_lock_fails) {
+  const std::string rival = "_c_x-lock-0000000002";
+  taking();
+  m.answer("create", made(lease_path));
+  EXPECT_EQ(m.answer("list /s", names({"locks", "leases", rival})), lines{});
+  EXPECT_EQ(m.answer("list /s/leases", names({lease})), lines{"list /s"});
+  EXPECT_EQ(m.answer("list /s", names({rival})), lines{"exists /s/" + rival});
+  EXPECT_EQ(m.answer("exists", errc::no_node), lines{"list /s"}) << "another znode may have replaced it";
+  EXPECT_EQ(m.answer("list /s", names({rival})), lines{"exists /s/" + rival});
+  expect_end_after(m.answer("exists", stat_of(others, 10)), {"remove " + lease_path + " -1"},
+                   "emit failed invalid_state");
+}
+
+TEST_F(SemaphoreMachine, listing_goes_on_if_the_path_itself_is_not_readable) {
+  taking();
+  m.answer("create", made(lease_path));
+  m.answer("list /s", errc::no_auth);
+  EXPECT_EQ(m.answer("list /s/leases", names({lease})), lines{"list /s"});
+  EXPECT_EQ(m.answer("list /s", errc::no_auth), lines{"list /s/leases"});
+  EXPECT_EQ(m.answer("list /s/leases", names({lease})), lines{grant});
+}
 
 TEST_F(SemaphoreMachine, listing_does_not_count_younger_leases) {
   listing();
@@ -402,10 +430,11 @@ TEST_F(SemaphoreMachine, waiting_cancel_removes_lock_and_lease) {
 
 TEST_F(SemaphoreMachine, several_are_granted_when_the_last_is_among_the_first) {
   m.restart(make(2, 2));
-  taking({take[0], take_another, take[1]});
+  taking({take[0], take_another, take[1], take[2]});
   const std::string next = "_c_u3-permits=2-lease-0000000010";
   m.tell(reply{first_create, made(lease_path, 70)});
   m.answer("create", made("/s/leases/" + next, 71));
+  finding_no_lock();
   EXPECT_EQ(m.answer("list", names({first, lease, next})), (lines{"list /s/leases watch"}));
   m.answer("list", names({first, lease, next}));
   m.fire("list", watch_event_type::children_changed);

@@ -129,6 +129,27 @@ class shard(tool_test):
         self.assertEqual(stored(), [b"4711", b"4812"])
         self.assertIn("partition 0 keeps its previous checkpoint", tool.err())
 
+    def test_checkpoints_that_are_written_in_place_cause_one_warning(self):
+        steps = 'while :; do printf 1 >$ZKR_CHECKPOINT_FILE; sleep 0.05; done'
+        tool = self.member("a", "--checkpoint-every", "50ms", setup="", rest=steps)
+        self.runs(2)
+        wait_until(lambda: "in place" in tool.err(), "the warning")
+        tool.send(signal.SIGTERM)
+        tool.wait()
+        self.assertEqual(tool.err().count("in place"), 1)
+
+    def test_renamed_checkpoints_and_the_last_write_in_place_cause_no_warning(self):
+        earlier = self.member("earlier", count=1)  # It leaves a checkpoint, which the next tool writes into the file.
+        self.runs(1)
+        earlier.send(signal.SIGTERM)
+        earlier.wait()
+        steps = 'F=$ZKR_CHECKPOINT_FILE; sleep 0.3; for i in $(seq 10); do printf $i >$F.new; sleep 0.05; mv $F.new $F; done; ' + WAITS
+        tool = self.member("a", "--checkpoint-every", "50ms", count=1, rest=steps)
+        wait_until(lambda: self.zkr("get", "/g/checkpoints/0").stdout == b"10", "the last checkpoint")
+        tool.send(signal.SIGTERM)
+        self.assertEqual((tool.wait(), self.succeeds("get", "/g/checkpoints/0")), (0, "from-a"))
+        self.assertNotIn("in place", tool.err())
+
     def test_a_command_can_return_to_the_checkpoint_that_it_started_with(self):
         steps = 'F=$ZKR_CHECKPOINT_FILE; printf 1 >$F.new; mv $F.new $F; until [ -e "$DIR/go" ]; do sleep 0.05; done; : >$F'
         tool = self.member("a", "--checkpoint-every", "50ms", count=1, setup="", rest=steps)

@@ -98,7 +98,9 @@ void checkpoint_files::read_renames() {
       next += sizeof event + event.len;
       if ((event.mask & IN_Q_OVERFLOW) != 0) renamed_.clear();  // a write in place may be among the lost events
       renamed_.erase(path);
+      rewritten_.erase(path);
       if ((event.mask & IN_MOVED_TO) != 0) renamed_.insert(path);
+      if ((event.mask & IN_MODIFY) != 0) rewritten_.insert(path);
     }
   }
 }
@@ -118,8 +120,18 @@ result<std::string> checkpoint_files::write(const partition& owned) {
   auto path = path_of(owned);
   const detail::descriptor file(::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
   if (file) errno = ENOSPC;  // the reason for a short write
-  if (file && ::write(file.get(), stored.data(), stored.size()) == std::ssize(stored)) return path;
-  return error(errc::io_error, "write the checkpoint file", path, std::strerror(errno));
+  if (!file || ::write(file.get(), stored.data(), stored.size()) != std::ssize(stored))
+    return error(errc::io_error, "write the checkpoint file", path, std::strerror(errno));
+  read_renames();
+  rewritten_.erase(path);  // This write is not the command's.
+  return path;
+}
+
+void checkpoint_files::warn_if_rewritten(const partition& owned) {
+  if (rewritten_.empty() || !rewritten_.contains(path_of(owned)) || std::exchange(has_warned_, true)) return;
+  print_message(
+      "warning: COMMAND writes ZKR_CHECKPOINT_FILE in place, so the checkpoint is stored only when COMMAND exits; for "
+      "--checkpoint-every, write another file in the same directory, and rename it");
 }
 
 void checkpoint_files::store_if_renamed(partition& owned) {

@@ -31,6 +31,8 @@ class checkpoint_files {
   /// Stores the file of a running command if maintain() has seen a rename replace it. A file that the command writes in place
   /// may be incomplete.
   void store_if_renamed(partition& owned);
+  /// Warns once if maintain() has seen a running command write its file in place.
+  void warn_if_rewritten(const partition& owned);
   /// Deletes the file of a command that has exited with `status`, and makes its content the partition's checkpoint. It
   /// prints a warning if it drops the content.
   [[nodiscard]] fate collect(partition& owned, int status);
@@ -44,7 +46,9 @@ class checkpoint_files {
   detail::descriptor lock_;
   time_point next_touch_{};
   detail::descriptor inotify_;
-  std::set<std::string> renamed_;              ///< The paths whose last change was a rename.
+  std::set<std::string> renamed_;    ///< The paths whose last change was a rename.
+  std::set<std::string> rewritten_;  ///< The paths whose last change was a write in place.
+  bool has_warned_ = false;
   std::map<std::string, std::string> stored_;  ///< What store_if_renamed() has last stored, by path.
 };
 

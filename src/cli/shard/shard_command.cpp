@@ -20,7 +20,7 @@ ZKR_CHECKPOINT_FILE. That file contains the partition's checkpoint. COMMAND may 
 to 4096 bytes. zkr stores them after COMMAND has exited, and the next owner receives them.
 If COMMAND crashes or gets SIGKILL, the partition keeps its previous checkpoint. With
 --checkpoint-every, zkr also stores the file while COMMAND runs, if a rename has replaced it. COMMAND
-must then make its work durable before each rename.
+must then make its work durable before each rename. zkr warns once if COMMAND writes the file in place.
 
 When a partition moves, its command gets SIGTERM, and SIGKILL after --drain-timeout. On SIGTERM or
 SIGINT, zkr hands all its partitions over in this way, and exits with status 0. The status is 1 if

@@ -159,6 +159,7 @@ class shard_loop final : public command_loop {
   bool advance(partition_job& job) {
     if (job.command != nullptr && job.command->running()) {
       files_.store_if_renamed(job.owned);
+      if (!leaving_ && !job.owned.revoked()) files_.warn_if_rewritten(job.owned);
       if (leaving_ && !is_member_) job.command->terminate(settings_.group.drain_timeout);
       return false;
     }

@@ -93,6 +93,14 @@ class timeout_advice(operators_test):
         self.assertIn("if the ZooKeeper leader stalls, a primary needs 25s\n", said)
         self.assertIn("autopurge.purgeInterval=1", said)
 
+    def test_a_lowered_default_is_a_warning_with_the_time_that_is_left(self):
+        real = self.start(TOOL, "server", "--port", "0", "--tick-time", "500ms", "--max-session-timeout", "6s")
+        lowering = wait_until(lambda: real.out().endswith("\n") and real.out(), "the server's address").split()[-1]
+        self.assertIn(f"warning: {lowering}: lowers the default session timeout from 40s to 6s, so a holder has only 600ms instead of 4s",
+                      self.succeeds("--servers", lowering, "doctor"))
+        self.assertNotIn("lowers", self.succeeds("--servers", lowering, "--session-timeout", "6s", "doctor"))
+        self.assertNotIn("lowers", self.succeeds("doctor"))
+
     def test_a_lower_maximum_is_a_problem_only_for_a_timeout_that_was_chosen(self):
         server = self.with_sessions(conf="tickTime=1000\nsyncLimit=3\nmaxSessionTimeout=30000\n")
         choices = [(["--servers", server], {}),

@@ -18,7 +18,7 @@ void export_servers(const connection_settings& with);
 /// Rejects the default servers. A lock on them would exclude no other host. @return an exit status.
 [[nodiscard]] int require_named_servers(const connection_settings& with);
 
-/// Whether the user has given a session timeout. Servers may lower the default without a warning, because nobody has chosen it.
+/// Whether the user has given a session timeout. Only `zkr doctor` warns if servers lower the default.
 [[nodiscard]] bool has_chosen_timeout(const connection_settings& with);
 /// False after ZKR_CLOSE_ON_CRASH=false.
 [[nodiscard]] bool may_close_on_crash();

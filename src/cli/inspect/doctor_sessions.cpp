@@ -65,13 +65,17 @@ std::string names_of(const std::vector<std::string>& servers) { return fmt::form
 void examine_timeouts(const check_context& context, const std::vector<session_probe>& probes, diagnosis& found) {
   using advice = std::pair<std::string, std::string>;
   std::map<advice, std::vector<std::string>> by_advice;
-  const auto asked = make_client_options(context.with).session_timeout;
+  std::map<duration, std::vector<std::string>> by_lowered_default;
+  const auto options = make_client_options(context.with);
+  const auto asked = options.session_timeout;
+  const auto ms = std::chrono::duration_cast<milliseconds>(asked).count();
   for (std::size_t i = 0; i < probes.size(); ++i) {
     const auto& one = context.servers[i];
     if (!probes[i].session) continue;
     const auto granted = probes[i].session->session().timeout;
     const milliseconds least(static_cast<std::int64_t>(shortest_timeout(one).ms));
-    const auto ms = std::chrono::duration_cast<milliseconds>(asked).count();
+    if (granted < asked && !has_chosen_timeout(context.with) && !options.warn_before)
+      by_lowered_default[granted].push_back(one.server.name);
     if (granted > asked) {
       by_advice[{fmt::format("negotiates a session timeout of {} instead of the requested {}", format_duration(granted),
                              format_duration(asked)),
@@ -96,6 +100,14 @@ void examine_timeouts(const check_context& context, const std::vector<session_pr
     }
   }
   for (const auto& [said, servers] : by_advice) found.add(names_of(servers), said.first, said.second);
+  for (const auto& [granted, servers] : by_lowered_default) {
+    found.warn(names_of(servers),
+               fmt::format("lowers the default session timeout from {} to {}, so a holder has only {} instead of {} to "
+                           "stop before its lease ends",
+                           format_duration(asked), format_duration(granted), format_duration(granted / 10),
+                           format_duration(asked / 10)),
+               fmt::format("keep each step of work shorter than that, or set maxSessionTimeout={} in zoo.cfg", ms));
+  }
 }
 
 /// The clock that nodes' times come from: the leader's. Also shows that writes are answered.

@@ -234,6 +234,19 @@ TEST(client_options_environment, variables_override_and_complete_a_uri) {
   EXPECT_EQ(made->tick_time, 1s);
 }
 
+TEST(client_options_environment, the_variables_of_a_kubernetes_service_are_skipped) {
+  const variable hosts("OPTS_SERVERS", "h:2181");
+  for (const char* name : {"OPTS_SERVICE_HOST", "OPTS_PORT", "OPTS_SERVICE_PORT", "OPTS_SERVICE_PORT_CLIENT",
+                           "OPTS_PORT_2181_TCP_ADDR", "OPTS_SERVER_SERVICE_HOST", "OPTS_SERVER_PORT"}) {
+    const variable link(name, "tcp://10.0.0.7:2181");
+    EXPECT_TRUE(client_options::from_env("OPTS_")) << name;
+  }
+  for (const char* name : {"OPTS_TLS_CAFILE", "OPTS_HOST", "OPTS_TRANSPORT_", "OPTS_PORTS"}) {
+    const variable misspelt(name, "x");
+    EXPECT_FALSE(client_options::from_env("OPTS_")) << name;
+  }
+}
+
 TEST(client_options_environment, what_is_wrong_is_named) {
   EXPECT_EQ(complaint(client_options::from_env("")), "environment: the prefix must not be empty");
   {

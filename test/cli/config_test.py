@@ -58,7 +58,8 @@ class config_test(tool_test):
         self.assertEqual(self.config("set", "a=2", "--expect", "1"), "generation 2\n~ a\n")
 
     def test_history_and_rollback(self):
-        self.assertEqual((self.config("history"), json.loads(self.config("history", "--json"))), ("", []))
+        self.fails(0, f"no configuration has been published at {PATH}", "config", "history", PATH)
+        self.assertEqual(json.loads(self.config("history", "--json")), [])
         self.publish("a=1\n")
         self.publish("a=2\n")
         said = self.config("rollback", "1", "--json")
@@ -92,7 +93,8 @@ class config_test(tool_test):
                            ("a=1\na=2\n", "line 2: the key appears more than once")]:
             self.fails(1, says, "config", "publish", PATH, data=text.encode())
         self.fails(1, "cannot read /nowhere", "config", "publish", PATH, "/nowhere")
-        self.assertEqual((self.config("history"), json.loads(self.config("history", "--json"))), ("", []))
+        self.fails(0, f"no configuration has been published at {PATH}", "config", "history", PATH)
+        self.assertEqual(json.loads(self.config("history", "--json")), [])
 
     def test_a_windows_path_is_published_whole_or_not_at_all(self):
         for name, path in ("a.conf", r"C:\new\report"), ("a.properties", r"C:\temp\new"), ("a.properties", r"D:\data"):

@@ -132,7 +132,9 @@ class queue(tool_test):
     def test_wrong_paths_are_reported(self):
         self.fails(1, "there is no work queue", "queue", "work", "/q", "--until-empty", "--", "true")
         self.assertEqual(json.loads(self.succeeds("history", "/job", "--json")), [])
-        self.assertNotRegex(self.succeeds("history", "/job"), r"\d")
+        empty = self.zkr("history", "/job")
+        self.assertEqual((empty.returncode, empty.stderr), (0, b"zkr: history: no run of a job is recorded at /job; check the path\n"))
+        self.assertNotRegex(empty.stdout, rb"\d")
         self.succeeds("lock", "/job", "--once-per", "1h", "true")
         self.fails(1, "belongs to a scheduled job", "queue", "put", "/job-runs", "a")
         self.fails(1, "belongs to a scheduled job", "queue", "work", "/job", "--", "true")

@@ -117,6 +117,8 @@ int history(const connection_settings& with, const arguments& given) {
   if (!connected) return exit_status::failure;
   const auto kept = read_config_history(*connected, given.path, wait_of(with));
   if (!kept) return complain(kept.error());
+  if (kept->generations.empty() && !kept->damage && !given.json)
+    print_message("config: no configuration has been published at {}; check the path", printable(given.path));
   const int status = print_history(kept->generations, given);
   return kept->damage ? complain(*kept->damage) : status;
 }

@@ -15,6 +15,7 @@ int show_history(const connection_settings& settings, const std::string& path, b
   const auto job = read_job(*with, path);
   if (!job) return complain(job.error());
   if (as_json) return print_json(runs_json(job->runs));
+  if (job->runs.empty()) print_message("history: no run of a job is recorded at {}; check the path", printable(path));
   return print_raw(runs_table(job->runs));
 }
 

@@ -90,10 +90,10 @@ if(TARGET cctz::cctz)
   install(FILES cmake/Findcctz.cmake DESTINATION "${config_dir}" COMPONENT development)
 endif()
 
-install_library(zkrecipes_core "Code shared by the zkrecipes libraries" LIBRARIES nettle pthread)
+install_library(zkrecipes_core "Code shared by the zkrecipes libraries" LIBRARIES md pthread)
 install_library(zkrecipes "Client and recipes for Apache ZooKeeper" NEEDS zkrecipes-core LIBRARIES ${c_client} ${CMAKE_DL_LIBS} resolv
                 SHARED_ONLY ${time_zones})
-install_library(zkrecipes_server "ZooKeeper server for tests" NEEDS zkrecipes-core INSIDE zlib LIBRARIES nettle)
+install_library(zkrecipes_server "ZooKeeper server for tests" NEEDS zkrecipes-core INSIDE zlib)
 install_library(zkrecipes_testing "Simulation and fault injection for testing recipes" NEEDS zkrecipes zkrecipes-server)
 install_library(zkrecipes_tls "TLS for clients and servers of zkrecipes" ALWAYS_LINK NEEDS zkrecipes-core INSIDE openssl)
 install_library(zkrecipes_kerberos "Kerberos authentication for zkrecipes clients" ALWAYS_LINK NEEDS zkrecipes-core INSIDE krb5-gssapi krb5)
@@ -119,7 +119,7 @@ install(
   FILES "${CMAKE_CURRENT_BINARY_DIR}/zkrecipesConfig.cmake"
         "${CMAKE_CURRENT_BINARY_DIR}/zkrecipesConfigVersion.cmake"
         cmake/FindGSSAPI.cmake
-        cmake/FindNettle.cmake
+        cmake/Findlibmd.cmake
   DESTINATION "${config_dir}"
   COMPONENT development)
 

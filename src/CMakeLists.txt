@@ -4,7 +4,7 @@ zkr_add_library(zkrecipes_core core)
 target_link_libraries(
   zkrecipes_core
   PUBLIC Threads::Threads
-  PRIVATE Nettle::Nettle)
+  PRIVATE libmd::libmd)
 zkr_use_headers(zkrecipes_core fmt::fmt-header-only asio::asio)
 # Otherwise the linker would mix the inline functions of this Asio with those of a program's other version.
 target_compile_definitions(zkrecipes_core PRIVATE asio=zkr_asio)
@@ -36,7 +36,7 @@ zkr_add_library(zkrecipes_server server)
 target_link_libraries(
   zkrecipes_server
   PUBLIC zkrecipes_core
-  PRIVATE Nettle::Nettle ZLIB::ZLIB)
+  PRIVATE ZLIB::ZLIB)
 zkr_use_headers(zkrecipes_server fmt::fmt-header-only asio::asio nlohmann_json::nlohmann_json)
 
 zkr_add_library(zkrecipes_testing testing)

@@ -1,7 +1,7 @@
 #include "core/digest_md5.hpp"
 
 #include <fmt/format.h>
-#include <nettle/md5.h>
+#include <md5.h>
 
 #include <algorithm>
 #include <array>
@@ -14,11 +14,11 @@ namespace zkr::detail {
 namespace {
 
 std::string md5(std::string_view of) {
-  md5_ctx state;
-  md5_init(&state);
-  md5_update(&state, of.size(), reinterpret_cast<const std::uint8_t*>(of.data()));
-  std::array<std::uint8_t, MD5_DIGEST_SIZE> hash{};
-  md5_digest(&state, hash.size(), hash.data());
+  MD5_CTX state;
+  MD5Init(&state);
+  MD5Update(&state, reinterpret_cast<const std::uint8_t*>(of.data()), of.size());
+  std::array<std::uint8_t, MD5_DIGEST_LENGTH> hash{};
+  MD5Final(hash.data(), &state);
   return {hash.begin(), hash.end()};
 }
 

@@ -1,7 +1,5 @@
 #include "server/requests/digest_md5.hpp"
 
-#include <nettle/memops.h>
-
 #include <algorithm>
 
 #include "core/ascii.hpp"
@@ -16,6 +14,17 @@ constexpr std::size_t proof_bytes = 32;
 bool is_number(std::string_view text, int base, std::optional<int> wanted) {
   int number = 0;
   return detail::parse_into(text, number, base) && (!wanted || number == *wanted);
+}
+
+/// Takes the same time wherever the two differ, so that a client cannot guess a proof byte by byte.
+bool is_same_proof(std::string_view one, std::string_view other) {
+  if (one.size() != proof_bytes || other.size() != proof_bytes) return false;
+  volatile unsigned difference = 0;
+  for (std::size_t i = 0; i < proof_bytes; ++i) {
+    const unsigned own = static_cast<unsigned char>(one[i]);
+    difference = difference | (own ^ static_cast<unsigned char>(other[i]));
+  }
+  return difference == 0;
 }
 
 }  // namespace
@@ -58,11 +67,7 @@ std::optional<std::string> digest_md5::judge(std::string_view response) {
   digest_md5_facts facts{nonce_, text("cnonce"), text("digest-uri"), {}};
   if (has("authzid")) facts.authorisation = text("authzid");
   const std::string expected = digest_md5_response(known->second, facts, "AUTHENTICATE");
-  const std::string proof = text("response");
-  if (proof.size() != proof_bytes || expected.size() != proof_bytes ||
-      memeql_sec(proof.data(), expected.data(), proof.size()) == 0) {
-    return std::nullopt;
-  }
+  if (!is_same_proof(text("response"), expected)) return std::nullopt;
   // Whomever it wants to act for: like Apache, it is who has proved to be here.
   user_ = known->first;
   return "rspauth=" + digest_md5_response(known->second, facts, "");

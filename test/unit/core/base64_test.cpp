@@ -21,8 +21,11 @@ TEST(base64, decodes_what_it_encodes) {
   }
 }
 
+TEST(base64, ignores_white_space) { EXPECT_EQ(from_base64(" Zm9v\r\n\tZg= =\n"), "foof"); }
+
 TEST(base64, rejects_invalid_text) {
-  for (const char* text : {"Z", "Zg", "Zg=", "Zm9*", "Zg==Zg=="}) EXPECT_FALSE(from_base64(text)) << text;
+  for (const char* text : {"Z", "Zg", "Zg=", "Zm9*", "Zg==Zg==", "Zh==", "Zm9=", "Zm9v=", "A===", "====", "Zm9\xC3"})
+    EXPECT_FALSE(from_base64(text)) << text;
 }
 
 }  // namespace

@@ -25,11 +25,36 @@ endmacro()
 set(THREADS_PREFER_PTHREAD_FLAG ON)
 find_package(Threads REQUIRED ${global})
 find_package(libmd REQUIRED ${global})
-find_package(ZLIB 1.2.11 REQUIRED ${global})
 # Only the headers of these are used, and such a project may have its own targets for them.
 find_package(fmt 8.1 REQUIRED)
 find_package(asio 1.18 REQUIRED)
-find_package(nlohmann_json 3.10.5 REQUIRED)
+
+# The client and the locks need neither zlib nor nlohmann/json. A project that builds only what it links may therefore lack them. The
+# components in ZKRECIPES_LEFT_OUT then get no name zkrecipes::COMPONENT, so that CMake rejects a target that links one.
+set(ZKRECIPES_LEFT_OUT "")
+set(required "")
+if(PROJECT_IS_TOP_LEVEL OR ZKRECIPES_INSTALL OR ZKRECIPES_BUILD_TOOL OR ZKRECIPES_BUILD_TESTS OR ZKRECIPES_BUILD_EXAMPLES
+   OR ZKRECIPES_BUILD_BENCH OR ZKRECIPES_BUILD_FUZZERS)
+  set(required REQUIRED)
+endif()
+zkr_find_optional("zkrecipes::server and zkrecipes::testing" ZLIB 1.2.11 ${required})
+set(zlib_library ZLIB::ZLIB)
+if(NOT ZLIB_FOUND)
+  set(zlib_library "")
+  list(APPEND ZKRECIPES_LEFT_OUT server testing)
+endif()
+if(required OR BUILD_SHARED_LIBS)  # The shared library has all recipes.
+  find_package(nlohmann_json 3.10.5 REQUIRED)
+else()
+  find_package(nlohmann_json 3.10.5 QUIET)
+endif()
+set(json_library nlohmann_json::nlohmann_json)
+if(NOT nlohmann_json_FOUND)
+  message(STATUS "zkrecipes leaves out all recipes but zkrecipes::locks, and the components server, testing and prometheus, because "
+                 "nlohmann_json 3.10.5 or later was not found")
+  set(json_library "")
+  list(APPEND ZKRECIPES_LEFT_OUT zkrecipes server testing prometheus)
+endif()
 
 zkr_find_optional("TLS" OpenSSL 3)
 # These three do not state their version in their headers or CMake files.

@@ -4,7 +4,7 @@
 #   zkr_public_headers(<target> …).
 function(zkr_add_library target name)
   add_library(${target} ${ARGN})
-  if(NOT TARGET zkrecipes::${name})
+  if(NOT TARGET zkrecipes::${name} AND NOT name IN_LIST ZKRECIPES_LEFT_OUT)
     add_library(zkrecipes::${name} ALIAS ${target})
   endif()
   set_target_properties(

@@ -30,14 +30,14 @@ endforeach()
 if(TARGET cctz::cctz)
   target_link_libraries(zkrecipes PRIVATE cctz::cctz)
 endif()
-zkr_use_headers(zkrecipes fmt::fmt-header-only asio::asio nlohmann_json::nlohmann_json)
+zkr_use_headers(zkrecipes fmt::fmt-header-only asio::asio ${json_library})
 
 zkr_add_library(zkrecipes_server server)
 target_link_libraries(
   zkrecipes_server
   PUBLIC zkrecipes_core
-  PRIVATE ZLIB::ZLIB)
-zkr_use_headers(zkrecipes_server fmt::fmt-header-only asio::asio nlohmann_json::nlohmann_json)
+  PRIVATE ${zlib_library})
+zkr_use_headers(zkrecipes_server fmt::fmt-header-only asio::asio ${json_library})
 
 zkr_add_library(zkrecipes_testing testing)
 target_link_libraries(zkrecipes_testing PUBLIC zkrecipes zkrecipes_server)

@@ -16,6 +16,9 @@ if(NOT CMAKE_CXX_CLANG_TIDY)
   add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1000000>)
 endif()
 
+# A host's warning options apply to our sources too, and with -Werror they would stop its build.
+add_compile_options(-w)
+
 # project() and GNUInstallDirs create cache entries, which would change the host's version and the destinations of its install rules.
 get_property(new_entries DIRECTORY PROPERTY CACHE_VARIABLES)
 list(FILTER new_entries INCLUDE REGEX "^CMAKE_(INSTALL_[A-Z]+DIR$|PROJECT_VERSION)")

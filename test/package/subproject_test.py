@@ -42,6 +42,16 @@ class subproject(unittest.TestCase):
             self.assertNotEqual(done.returncode, 0)
             self.assertIn(f"zkrecipes::{component}", done.stderr)
 
+    def test_the_warnings_of_the_parent_apply_only_to_its_own_sources(self):
+        done = self.configure("locks", "-DWARNINGS=-Wall;-Wextra;-Wshadow;-Wpadded;-Werror", "-DCMAKE_EXPORT_COMPILE_COMMANDS=ON",
+                              "-DCMAKE_UNITY_BUILD=OFF")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        units = json.loads((self.folder / "build/compile_commands.json").read_bytes())
+        for source, status in ("src/client/client_options.cpp", 0), ("examples/mutex.cpp", 1):
+            unit = next(one for one in units if one["file"].endswith(source))
+            checked = subprocess.run(unit["command"] + " -fsyntax-only", shell=True, cwd=unit["directory"], capture_output=True, check=False)
+            self.assertEqual(checked.returncode, status, checked.stderr[-2000:])
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -10,14 +10,15 @@ namespace zkr::backend {
 namespace {
 
 constexpr std::size_t read_bytes = std::size_t{64} << 10U;
-// What one of those that send without end may send before others have their turn, and how little tells that it does not.
+// A connection that sends continuously ("bulky") is read in pieces of `bulky_read_bytes`, so that others get their
+// turn. It stops being bulky when a read returns less than `lull_bytes`.
 constexpr std::size_t bulky_read_bytes = std::size_t{8} << 10U;
 constexpr std::size_t lull_bytes = std::size_t{4} << 10U;
-constexpr std::size_t first_read_bytes = std::size_t{4} << 10U;  // more than any hello
+constexpr std::size_t first_read_bytes = std::size_t{4} << 10U;  // larger than any handshake
 constexpr std::size_t kept_capacity = std::size_t{16} << 10U;
 constexpr duration accept_pause = std::chrono::milliseconds(100);
 
-// A buffer that was large once does not stay large for every idle connection.
+// Clears the buffer. A large one is replaced, so that idle connections do not keep large buffers.
 template <typename String>
 void clear(String& buffer) {
   if (buffer.capacity() > kept_capacity) {
@@ -65,13 +66,13 @@ void listener::start() {
   for (std::size_t i = 0; i < acceptors_.size(); ++i) accept(i);
 }
 
-// ---- connections come and go ----------------------------------------------------------------------------------------
+// ---- opening and closing connections --------------------------------------------------------------------------------
 
 void listener::accept(std::size_t from) {
-  if (from >= acceptors_.size()) return;  // all are closed
+  if (from >= acceptors_.size()) return;  // the acceptors have been closed
   acceptors_[from]->accept([this, from](std::shared_ptr<wire::stream> bytes, wire::endpoint peer) {
     if (bytes == nullptr) {
-      // As soon as one is free again is soon enough.
+      // Retry after a pause. Nothing can be accepted until a file descriptor is free.
       server_.events().warn_seldom("connection_refused", {{"reason", "out of file descriptors"}});
       time_.schedule(time_.now() + accept_pause, [this, from] { accept(from); });
       return;
@@ -91,7 +92,7 @@ void listener::accepted(std::shared_ptr<wire::stream> bytes, wire::endpoint from
     if (!too_many) return;
     ++server_.statistics().rejected_connections;
     server_.events().warn_seldom("connection_refused", {{"reason", "too many connections"}, {"client", from.address}});
-    return;  // nobody keeps the stream, and it closes
+    return;  // dropping the last reference closes the stream
   }
   ++from_there;
   const instant at = now();
@@ -147,7 +148,7 @@ void listener::drop_silent(time_point now, std::size_t most) {
   }
 }
 
-// ---- bytes in -------------------------------------------------------------------------------------------------------
+// ---- input ----------------------------------------------------------------------------------------------------------
 
 void listener::wait_to_read(link& on) {
   if (on.waiting_to_read || on.closing) return;
@@ -165,8 +166,8 @@ void listener::readable(connection_id id) {
   if (bulky_.size() == 1) time_.post([this] { read_bulky(); });
 }
 
-// One at a time, and whoever else became readable comes in between: a hundred connections that send without end cost
-// the others one read, not a hundred.
+// Reads one bulky connection per loop iteration, so that other readable connections are served in between. A hundred
+// connections that send continuously then delay the others by one read, not by a hundred.
 void listener::read_bulky() {
   const connection_id id = bulky_.front();
   bulky_.pop_front();
@@ -192,7 +193,8 @@ void listener::read(link& on) {
   go_on_later(id);
 }
 
-// A connection that was stopped because too much was unsent: on as soon as there is room, in turn with the others.
+// Resumes a connection that was paused for too much unsent output, once there is room. The work is posted, so that the
+// connection takes turns with the others.
 void listener::go_on_later(connection_id id) {
   const auto stopped = [this](connection_id which) -> link* {
     const auto found = links_.find(which);
@@ -211,7 +213,7 @@ void listener::go_on_later(connection_id id) {
   });
 }
 
-// Frames are handed over where they were received; only what is left of the last one is copied.
+// Processes frames in place in the read buffer, and copies only the unprocessed remainder.
 void listener::take_input(link& on, std::string_view received) {
   const std::size_t before = on.input.size();
   if (on.input.empty()) {
@@ -231,14 +233,14 @@ void listener::take_input(link& on, std::string_view received) {
   if (on.faults.wake_at) delayed_.emplace(*std::exchange(on.faults.wake_at, std::nullopt), on.id);
   if (on.closing || on.faults.input_held_until || unsent(on) > options_.max_unsent_bytes) return;
   if (log_ != nullptr) {
-    log_->submit();  // the disk begins while the rest is done
+    log_->submit();  // start the disk write while the remaining work is done
     if (log_->is_behind()) return hold(on);
   }
   wait_to_read(on);
 }
 
-// Removes what was handed over, and makes room for all of a frame that has begun: it is not moved as it grows. So what a
-// buffer holds is what it keeps busy.
+// Removes the processed bytes, and reserves room for the whole of a partial frame, so that the frame is not moved as it
+// grows. The buffer's size is therefore a good measure of the memory that it occupies.
 void listener::shift(received_bytes& input, std::size_t consumed) const {
   if (input.capacity() > kept_capacity && consumed != 0) {
     input = input.substr(consumed);
@@ -250,7 +252,8 @@ void listener::shift(received_bytes& input, std::size_t consumed) const {
   input.reserve(wire::frame_length_bytes + std::min(length, options_.max_frame_bytes));
 }
 
-// Whoever holds back the end of a frame keeps memory busy. Among honest clients there are no such sums.
+// Enforces `max_input_bytes`. A client that withholds the end of a frame ties up memory. Well-behaved clients do not
+// reach the limit.
 void listener::bound_input() {
   while (input_bytes_ > options_.max_input_bytes) {
     const auto largest = std::max_element(links_.begin(), links_.end(), [](const auto& a, const auto& b) {
@@ -300,7 +303,7 @@ bool listener::take_word(link& on, std::string_view input) {
     on.first = false;
     return false;
   }
-  // The one word with an argument.
+  // stmk is the only four-letter command with an argument.
   if (word == "stmk") {
     constexpr std::size_t mask_bytes = 8;
     if (input.size() < word.size() + mask_bytes) return false;
@@ -314,7 +317,7 @@ bool listener::take_word(link& on, std::string_view input) {
   return true;
 }
 
-// ---- bytes out ------------------------------------------------------------------------------------------------------
+// ---- output ---------------------------------------------------------------------------------------------------------
 
 std::size_t listener::unsent(const link& on) { return on.sending.size() - on.sent + server_.output(on.id).size(); }
 
@@ -357,7 +360,7 @@ void listener::send(link& on) {
       on.sent = 0;
       if (!take_output(on)) break;
     }
-    // Whatever a connection is told may follow from the last transaction of that moment, its own or another's.
+    // Any output may depend on the latest transaction at the time it was produced, even one of another client.
     if (log_ != nullptr && on.sending_zxid > log_->durable()) return hold(on);
     const wire::stream::progress done = on.bytes->write(std::string_view(on.sending).substr(on.sent));
     if (done.over) return drop(on.id);
@@ -373,12 +376,12 @@ void listener::send(link& on) {
   if (on.closing && server_.output(on.id).empty()) drop(on.id);
 }
 
-// All of `sending`.
+// Records that all of `sending` has been sent.
 void listener::left(link& on) {
   if (on.answering.count != 0) server_.answered(on.id, std::exchange(on.answering, {}), time_.now() + step_);
 }
 
-// Into `sending`, which is empty, as much as may be sent.
+// Moves the output that may be sent now into `sending`, which must be empty. Returns false if there is none.
 bool listener::take_output(link& on) {
   std::string& output = server_.output(on.id);
   if (on.faults.deaf) output.clear();
@@ -405,7 +408,7 @@ void listener::writable(connection_id id) {
   go_on_later(id);
 }
 
-// ---- time -----------------------------------------------------------------------------------------------------------
+// ---- timers ---------------------------------------------------------------------------------------------------------
 
 void listener::tick(std::size_t most) {
   const instant at = now();
@@ -420,7 +423,7 @@ void listener::step_clock(duration by) {
   tick();
 }
 
-// Connections whose delay is over: what waits to be sent is, what waits to be read is handed over.
+// Resumes sending and processing for the connections whose injected delay has ended.
 void listener::wake_delayed(time_point now) {
   while (!delayed_.empty() && delayed_.begin()->first <= now) {
     const connection_id id = delayed_.extract(delayed_.begin()).mapped();
@@ -437,8 +440,9 @@ void listener::arm() {
   time_point next = server_.next_tick().value_or(no_deadline);
   if (!handshakes_.empty()) next = std::min(next, handshakes_.front().first);
   if (!delayed_.empty()) next = std::min(next, delayed_.begin()->first);
-  if (next != no_deadline) next -= step_;  // the scheduler's clock is not moved
-  // A timer that comes too early finds nothing to do and asks again: cheaper than moving it with every request.
+  if (next != no_deadline) next -= step_;  // step_clock() does not advance the scheduler's clock
+  // A timer that fires too early finds nothing to do and is set again. That is cheaper than moving it
+  // for every request.
   if (next >= timer_at_) return;
   if (timer_ != 0) time_.cancel(timer_);
   timer_at_ = next;

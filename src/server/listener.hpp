@@ -24,82 +24,87 @@ struct listener_options {
   std::size_t max_connections = 0;               ///< 0: no limit.
   std::size_t max_frame_bytes = wire::max_frame_bytes;
   std::chrono::milliseconds handshake_timeout{10'000};
-  /// Received and not handed over yet, of all connections together; beyond it the connection with the most is closed.
+  /// Limit on the received but unprocessed bytes of all connections together. Above it, the connection with the most
+  /// such bytes is closed.
   std::size_t max_input_bytes = std::size_t{32} << 20U;
-  std::size_t max_unsent_bytes = std::size_t{4} << 20U;  ///< A connection with more to send is not read from.
+  /// The listener stops reading from a connection that has more unsent bytes than this.
+  std::size_t max_unsent_bytes = std::size_t{4} << 20U;
   std::vector<std::string> four_letter_words = {"*"};
-  std::string data_dir = {};      ///< For the words that show it;
-  std::string data_log_dir = {};  ///< and this.
+  std::string data_dir = {};      ///< Only reported by the four-letter commands.
+  std::string data_log_dir = {};  ///< Only reported by the four-letter commands.
 };
 
-/// Between the streams and the processor: finds frames in bytes and four-letter words before them, hands over one after
-/// the other, and sends what the processor has to say, in one write for everything that one read caused.
+/// Connects the streams to the processor. It splits the input into frames, recognizes a four-letter command at the
+/// start of a connection, and passes the frames to the processor in order. All output that one read causes is sent
+/// in one write.
 ///
-/// Whatever a client sends, nothing happens to others: a stream that cannot be followed is closed, one whose output is
-/// not taken is not read from, one that never says hello is dropped.
+/// No client can disturb the others. The listener closes a stream that it cannot parse, stops reading from a client
+/// that does not read its output, and drops a client that never sends a handshake.
 ///
-/// @par Threads  the scheduler's. Destroy it there, or when the scheduler does not run any more.
+/// Use it only on the scheduler's thread. Destroy it there, or after the scheduler has stopped.
 class listener {
  public:
-  /// @param wall_ms  the wall clock, ms since 1970.
-  /// @param log      what nobody may see yet is held back until this has it on the disk; null: nothing is held back.
-  /// @param faults   the rules that are followed; null: none.
+  /// @param wall_ms  Returns the wall-clock time, in ms since 1970.
+  /// @param log      Output is held back until this journal has the transactions on disk. If null, nothing
+  ///                 is held back.
+  /// @param faults   The fault injection rules. May be null.
   listener(processor& server, scheduler& time, std::unique_ptr<wire::acceptor> from, listener_options options,
            std::int64_t (*wall_ms)(), journal* log = nullptr, std::shared_ptr<fault_board> faults = nullptr);
   ~listener();
   listener(const listener&) = delete;
   listener& operator=(const listener&) = delete;
 
-  /// Takes connections in from there, too. To be called before `start`.
+  /// Also accepts connections from `there`. Call it before `start`.
   void also_listen(std::unique_ptr<wire::acceptor> there) { acceptors_.push_back(std::move(there)); }
   void start();
-  /// Takes over the limits, for connections to come.
+  /// Applies new limits to future connections.
   void change(listener_options options);
   [[nodiscard]] server_facts& facts() noexcept { return facts_; }
   [[nodiscard]] std::size_t connections() const noexcept { return links_.size(); }
-  /// Closes every connection; sessions live on.
+  /// Closes every connection. The sessions stay alive.
   void drop_connections();
   /// See server::cut_off().
   bool cut_off(session_id which);
-  /// Closes every connection and the port, for good.
+  /// Closes every connection and the listening ports permanently.
   void shut();
-  /// To be called after anything was done to the processor from outside.
+  /// Sends pending output. Call it after using the processor directly.
   void flush();
-  /// To be called when the journal has more on the disk: what was held back for it leaves.
+  /// Sends the output that was waiting for the journal. Call it when more transactions have become durable.
   void release();
-  /// Ends what is due by now: sessions, handshakes, nodes. Called by itself when it is time.
+  /// Expires the sessions, handshakes and znodes that are due. The listener's own timer does this automatically.
   void tick() { tick(static_cast<std::size_t>(-1)); }
   [[nodiscard]] instant now() const;
-  /// Both clocks go on by that much at once, and what is due by then happens. >= 0.
+  /// Advances the monotonic and the wall clock by `by`, which must not be negative, and runs the work that becomes due.
   void step_clock(duration by);
 
  private:
   using received_bytes = std::basic_string<char, std::char_traits<char>, mapped_allocator<char>>;
 
-  /// A connection with its bytes.
+  /// A connection and its buffers.
   struct link {
     connection_id id = 0;
     std::shared_ptr<wire::stream> bytes;
     std::string address;
-    received_bytes input;  ///< What was received and is not a whole frame yet, or may not be handed over yet.
-    std::string sending;   ///< What was taken from the processor and not all of it sent.
+    received_bytes input;  ///< Received bytes that are not a whole frame yet, or may not be processed yet.
+    std::string sending;   ///< Output taken from the processor and not completely sent yet.
     std::size_t sent = 0;
-    std::int64_t sending_zxid = 0;  ///< The last transaction that `sending` may tell of.
-    std::int64_t output_zxid = 0;   ///< The same for what stands in the processor still.
-    unanswered asked;               ///< Requests whose replies stand in the processor,
-    unanswered answering;           ///< and in `sending`.
-    bool first = true;              ///< Nothing was received that could be told from a four-letter word.
-    bool bulky = false;             ///< Its reads fill what they are given: others have the precedence.
+    std::int64_t sending_zxid = 0;  ///< The last transaction that `sending` may reveal.
+    std::int64_t output_zxid = 0;   ///< The last transaction that the output still in the processor may reveal.
+    unanswered asked;               ///< Requests whose replies are still in the processor.
+    unanswered answering;           ///< Requests whose replies are in `sending`.
+    bool first = true;              ///< The input so far could still be a four-letter command.
+    bool bulky = false;             ///< Its reads fill the buffer, so other connections get priority.
     bool waiting_to_read = false;
     bool waiting_to_write = false;
-    bool held = false;     ///< Until the journal has come further: what is to be sent tells of what is not on the disk,
-                           ///< or too much waits to be written.
-    bool closing = false;  ///< As soon as everything is sent.
+    /// Waiting for the journal, because the output reveals transactions that are not on disk yet, or because the
+    /// journal has too large a backlog.
+    bool held = false;
+    bool closing = false;  ///< Close the connection as soon as all output is sent.
     connection_faults faults;
   };
 
-  /// How many sessions, and how many silent connections, end before others are served: with a connection to close each
-  /// takes some 20 us, and ten thousand may be over in the same moment.
+  /// The most sessions, and the most timed-out handshakes, that expire before other clients are served again. Closing a
+  /// connection takes about 20 us, and ten thousand may expire at the same moment.
   static constexpr std::size_t most_ends_at_once = 64;
 
   void tick(std::size_t most);
@@ -115,7 +120,7 @@ class listener {
   void shift(received_bytes& input, std::size_t consumed) const;
   void bound_input();
   std::size_t consume(link& on, std::string_view input);
-  /// @return true where the connection's first bytes are a four-letter word (and are answered).
+  /// Returns true if the connection's first bytes are a four-letter command, and answers the command.
   bool take_word(link& on, std::string_view input);
   void send(link& on);
   void left(link& on);
@@ -136,17 +141,18 @@ class listener {
   server_facts facts_;
   std::unordered_map<connection_id, std::unique_ptr<link>> links_;
   std::map<std::string, std::size_t> per_address_;
-  std::size_t input_bytes_ = 0;                                  ///< Of all links' `input`.
-  std::deque<std::pair<time_point, connection_id>> handshakes_;  ///< By deadline: all have the same time-out.
+  std::size_t input_bytes_ = 0;  ///< Total size of `input` over all links.
+  /// Sorted by deadline, because all handshakes have the same timeout.
+  std::deque<std::pair<time_point, connection_id>> handshakes_;
   journal* log_;
   fault_gate faults_;
-  std::multimap<time_point, connection_id> delayed_;  ///< Connections to look at then, because of a fault.
-  duration step_{};                                   ///< How far the clocks were moved.
-  std::deque<connection_id> bulky_;                   ///< Those that are readable, in turn.
+  std::multimap<time_point, connection_id> delayed_;  ///< The times at which injected delays end.
+  duration step_{};                                   ///< The total by which `step_clock` has advanced the clocks.
+  std::deque<connection_id> bulky_;  ///< The bulky connections that are readable, in round-robin order.
   std::vector<connection_id> ready_;
-  std::vector<connection_id> held_;  ///< Those that wait for the journal.
+  std::vector<connection_id> held_;  ///< Connections that wait for the journal.
   std::vector<connection_id> released_;
-  const std::unique_ptr<char[]> buffer_;  ///< For every read: idle connections have none of their own.
+  const std::unique_ptr<char[]> buffer_;  ///< Shared by all reads, so that idle connections need no buffer.
   scheduler::timer timer_ = 0;
   time_point timer_at_ = no_deadline;
 };

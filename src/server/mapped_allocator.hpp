@@ -8,9 +8,9 @@
 
 namespace zkr::backend {
 
-/// Allocates what is large in a mapping of its own: pages that nothing was written to cost nothing, and all of it goes back to
-/// the system at once. malloc keeps large blocks once some were freed (mallopt(3): its threshold grows), and trims megabytes
-/// of them in one go.
+/// Gives each large allocation its own memory mapping. Untouched pages then cost nothing, and the memory returns to the
+/// system as soon as it is freed. In contrast, malloc keeps large blocks once some have been freed (its threshold
+/// grows; see mallopt(3)), and later trims megabytes of them at once.
 template <typename T>
 struct mapped_allocator {
   using value_type = T;
@@ -25,7 +25,7 @@ struct mapped_allocator {
     const std::size_t bytes = count * sizeof(T);
     if (bytes < least_mapped_bytes) return static_cast<T*>(::operator new(bytes));
     void* const at = ::mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    if (at == MAP_FAILED) std::terminate();  // as where operator new throws: nobody could go on
+    if (at == MAP_FAILED) std::terminate();  // the server cannot continue, just as if operator new had thrown
     return static_cast<T*>(at);
   }
   void deallocate(T* at, std::size_t count) noexcept {

@@ -193,7 +193,8 @@ errc server::may_do_all(std::string_view authorization, std::string_view address
     const processor& core = impl_->core;
     const auto who = authenticate(scheme, credentials, address, core.options().super_digest);
     if (!who || who->empty()) return errc::auth_failed;
-    // No ACL counts, because any client can add itself to that of a new root. Only the superuser passes this one.
+    // The root's ACL is ignored, because any client can add itself to the ACL of a new root. Only the superuser passes
+    // this ACL, which grants nothing.
     return permits({{0, "world", "anyone"}}, perms::all, *who) ? errc::ok : errc::no_auth;
   });
 }

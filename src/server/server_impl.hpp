@@ -58,14 +58,15 @@ struct server::impl {
 
   ~impl() { stop(); }
 
-  // Where it has stopped, too.
+  // Also works after the server has stopped.
   [[nodiscard]] backend::instant now() const {
     return door != nullptr ? door->now() : backend::instant{loop->now(), backend::wall_ms()};
   }
 
   [[nodiscard]] backend::server_facts& facts_now() { return door != nullptr ? door->facts() : facts; }
 
-  // Runs `work` on the server's thread, paused or not, and waits for it; here, once that thread has ended.
+  // Runs `work` on the server's thread, even while the server is paused, and waits for it. Once the server is stopping,
+  // it runs `work` on the calling thread instead.
   template <typename F>
   auto call(F work) {
     std::packaged_task<decltype(work())()> task(std::move(work));
@@ -85,7 +86,7 @@ struct server::impl {
     return done.get();
   }
 
-  // On the server's thread. A paused server stays in here, so that nothing else happens.
+  // Runs on the server's thread. A paused server stays in this function, so that nothing else happens.
   void run_tasks() {
     std::unique_lock lock(mutex);
     while (true) {
@@ -108,7 +109,7 @@ struct server::impl {
   // After the server's thread has ended. Saves a snapshot if the files no longer hold the whole state.
   void stop_disk();
 
-  // On the server's thread. Nobody is told anything from here on: what they would be told might be lost.
+  // Runs on the server's thread. Closes all connections, because any further reply could report a write that is lost.
   void fail(const error& why) {
     {
       const std::lock_guard lock(mutex);
@@ -127,7 +128,7 @@ struct server::impl {
       changed.notify_all();
     }
     if (!thread.joinable()) return;
-    // Posted, not stopped at once: calls that wait are answered first.
+    // Post the stop, so that the calls that are already waiting complete first.
     loop->post([this] {
       run_tasks();
       loop->stop();
@@ -196,7 +197,7 @@ struct server::impl {
   bool stopping = false;                       // guarded by mutex
   std::optional<error> failure;                // guarded by mutex
 
-  // Used by the server's thread alone while it runs.
+  // While the server runs, only its thread uses the members below.
   std::shared_ptr<backend::fault_board> faults = std::make_shared<backend::fault_board>();
   std::unique_ptr<detail::event_loop> loop;
   backend::event_log events;

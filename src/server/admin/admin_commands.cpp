@@ -85,7 +85,7 @@ json last_snapshot(const question& of) {
   const std::string zxid = fmt::format("{:x}", of.server.log()->figures().snapshot_zxid);
   std::error_code failed;
   const auto written = std::filesystem::last_write_time(of.facts.data_dir + "/snapshot." + zxid, failed);
-  // Ticks of the file clock, which C++20 lets nobody convert in g++ 12 and clang 14 alike: by its age.
+  // g++ 12 and clang 14 have no common way to convert a time of the file clock, so use the file's age.
   const auto age = std::filesystem::file_time_type::clock::now() - written;
   json shown = {{"zxid", zxid}};
   if (!failed)
@@ -174,7 +174,7 @@ json stat_reset(const question& of) {
   return json::object();
 }
 
-// ---- watches: of Apache's two tables, the one of data, as its words have them -----------------------------------------
+// ---- watches: only the data watch table, as in Apache's four-letter commands ----------------------------------------
 
 session_id session_of(const processor& server, connection_id id) {
   const auto found = server.connections().find(id);
@@ -215,7 +215,7 @@ json watch_summary(const question& of) {
           {"num_total_watches", table.size()}};
 }
 
-// ---- what a single server without Java has not: Apache's answers of a standalone one, or a reason ---------------------
+// ---- features that this server lacks: answer like a standalone Apache server, or explain why not --------------------
 
 json hash(const question&) { return {{"digests", json::array()}}; }
 json leader(const question&) { return refused("this server is standalone, so there is no leader"); }
@@ -223,7 +223,7 @@ json observers(const question&) { return {{"synced_observers", 0}, {"observers",
 json voting_view(const question&) { return {{"current_config", json::object()}}; }
 json zab_state(const question&) { return {{"voting", false}, {"zabstate", ""}}; }
 json get_trace_mask(const question& of) { return {{"tracemask", of.facts.trace_mask}}; }
-// It has no more effect than the word stmk, and is remembered as with that.
+// As with the four-letter command stmk, the mask is stored but has no effect.
 json set_trace_mask(const question& of) {
   const auto given = of.parameters.find("traceMask");
   if (given == of.parameters.end()) return refused("setTraceMask requires long traceMask argument");
@@ -244,7 +244,7 @@ json all_data(const question&) {
 json initial_configuration(const question&) { return refused("this server was started without a configuration file"); }
 
 struct command {
-  std::array<std::string_view, 3> names;  ///< The long one first; "": none.
+  std::array<std::string_view, 3> names;  ///< The long name comes first. Unused entries are empty.
   json (*answer)(const question&);
 };
 
@@ -302,7 +302,7 @@ std::string admin_answer(std::string_view name, const std::map<std::string, std:
     shown["command"] = found->names.front();
     if (!shown.contains("error")) shown["error"] = nullptr;
   }
-  // Paths and names may be no UTF-8.
+  // Paths and names may not be valid UTF-8.
   return shown.dump(2, ' ', false, json::error_handler_t::replace) + "\n";
 }
 

@@ -10,11 +10,11 @@
 // The commands of Apache's AdminServer.
 namespace zkr::backend {
 
-/// Their long names, sorted.
+/// Returns the long names of the commands, sorted.
 [[nodiscard]] std::vector<std::string> admin_command_names();
 
-/// The answer to a command, by one of its names: a JSON object with Apache's members where this server has what they
-/// mean, and always "command" and "error", which is null or says why there is no answer.
+/// Runs the command with the given long or short name, and returns a JSON object. The object has those of Apache's
+/// fields that apply to this server. It always has "command" and "error", which is null or explains the failure.
 [[nodiscard]] std::string admin_answer(std::string_view command, const std::map<std::string, std::string>& parameters,
                                        processor& server, server_facts& facts, instant at);
 

@@ -19,10 +19,10 @@ std::int64_t open_descriptors_limit() {
   return getrlimit(RLIMIT_NOFILE, &limit) == 0 ? whole(limit.rlim_cur) : -1;
 }
 
-/// Of the whole process, as Apache has it; -1 where they cannot be seen.
+/// Counts the descriptors of the whole process, as Apache does. Returns -1 if they cannot be listed.
 std::int64_t open_descriptors() {
   std::error_code failed;
-  std::int64_t count = -1;  // the one of this look
+  std::int64_t count = -1;  // do not count the iterator's own descriptor
   std::filesystem::directory_iterator one("/proc/self/fd", failed);
   for (; !failed && one != std::filesystem::directory_iterator(); one.increment(failed)) ++count;
   return count;
@@ -99,7 +99,7 @@ std::vector<figure> figures_of(const processor& server, const server_facts& fact
       {"response_bytes", counter, "Bytes of the replies and events sent.", whole(counted.sent_bytes)},
       {"fsynctime", gauge, "Time spent syncing the transaction log to disk, in ms.", disk.syncs},
       {"snapshottime", gauge, "Time spent writing snapshots, in ms.", disk.snapshots},
-      // What alert rules and templates for Apache's ask of every server, and only an ensemble has.
+      // Only an ensemble has these, but alert rules and templates written for Apache expect them from every server.
       {"election_time", gauge, "Always 0: there are no elections.", timing()},
       {"looking_count", counter, "Always 0: there are no elections.", 0},
       {"commit_count", counter, "Always 0: there are no followers.", 0},

@@ -11,10 +11,10 @@
 
 namespace zkr::backend {
 
-/// One of the numbers by which a server is watched. The word mntr, the command monitor and the metrics show the same.
+/// One monitoring value. The four-letter command mntr, the admin command monitor and the metrics all show the same set.
 struct figure {
   enum class kind { gauge, counter };
-  std::string_view name;  ///< Apache's, where it has that number; else it begins with zkrecipes_.
+  std::string_view name;  ///< Apache's name if Apache has this value. Otherwise it begins with zkrecipes_.
   kind type;
   std::string_view help;
   std::variant<std::int64_t, double, timing> value;
@@ -22,18 +22,19 @@ struct figure {
 
 [[nodiscard]] std::vector<figure> figures_of(const processor& server, const server_facts& facts, instant at);
 
-/// By Apache's names; a timing becomes its avg_, min_, max_, cnt_ and sum_, in ms.
+/// Returns the figures under Apache's names. A timing becomes avg_, min_, max_, cnt_ and sum_ values, with times in ms.
 [[nodiscard]] nlohmann::ordered_json monitor(const processor& server, const server_facts& facts, instant at);
 
-/// In Prometheus' text format. Timings are summaries, in ms as Apache's; latencies are also a histogram, in seconds.
+/// Returns the figures in Prometheus text format. Timings are summaries in ms, as in Apache. Request latency is also a
+/// histogram, in seconds.
 [[nodiscard]] std::string metrics(const processor& server, const server_facts& facts, instant at);
 
-/// As Apache counts: the root is there twice, by the names "" and "/".
+/// Counts znodes as Apache does, which counts the root twice (as "" and "/").
 [[nodiscard]] std::size_t node_count(const processor& server) noexcept;
 
-/// In ms, with four digits, as Apache shows averages.
+/// Returns the average in ms with four decimal places, as Apache shows it.
 [[nodiscard]] double average_ms(const timing& of);
-/// Whole ms.
+/// Truncates to milliseconds.
 [[nodiscard]] std::int64_t whole_ms(duration of) noexcept;
 
 }  // namespace zkr::backend

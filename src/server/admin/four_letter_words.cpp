@@ -21,7 +21,7 @@ namespace {
 constexpr std::string_view known_words[] = {"ruok", "isro", "srvr", "stat", "cons", "conf", "mntr", "envi", "dump",
                                             "wchs", "wchc", "wchp", "dirs", "crst", "srst", "gtmk", "stmk"};
 
-// The average whole, too: go-zookeeper cannot parse another.
+// The average latency is printed as an integer too, because go-zookeeper cannot parse a fraction.
 std::string common(const processor& server) {
   std::string text;
   const timing& latency = server.statistics().latency;
@@ -127,7 +127,7 @@ std::string sid_of(const processor& server, connection_id id) {
   return fmt::format("{:#x}", static_cast<std::uint64_t>(session));
 }
 
-// Apache's words about watches show its data table only.
+// Apache's four-letter commands for watches show only the data watch table.
 std::string wchs(const processor& server) {
   const watch_table& table = server.watched().data();
   return fmt::format("{} connections watching {} paths\nTotal watches:{}\n", table.watching_connections(),
@@ -217,7 +217,7 @@ std::uint64_t bytes_below(const std::string& directory) {
   std::uint64_t sum = 0;
   std::error_code failed;
   std::filesystem::directory_iterator one(directory, failed);
-  // A file may go while we look.
+  // A file may be deleted during the iteration.
   for (; !failed && one != std::filesystem::directory_iterator(); one.increment(failed)) {
     std::error_code gone;
     const std::uint64_t size = one->file_size(gone);
@@ -238,7 +238,7 @@ std::vector<std::string> without_revealing_wildcard(std::vector<std::string> wor
   return words;
 }
 
-// Apache's own scripts depend on srvr: no list leaves it out.
+// srvr is always allowed, because Apache's own scripts depend on it.
 bool word_list::allows(std::string_view word) const noexcept {
   if (word == "srvr") return true;
   return std::any_of(allowed_.begin(), allowed_.end(),

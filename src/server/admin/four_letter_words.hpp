@@ -10,38 +10,38 @@
 
 namespace zkr::backend {
 
-/// What "srvr" and "envi" call this server: a version that kazoo and go-zookeeper can read, in the old form of the date
-/// (they cannot read that of Apache 3.8).
+/// The version that "srvr" and "envi" report. It uses the old date format, because kazoo and go-zookeeper cannot parse
+/// that of Apache 3.8.
 inline constexpr std::string_view server_version = "3.8.0-zkrecipes, built on 02/25/2022 08:49 GMT";
 
-/// What the words tell besides the state of the processor.
+/// The values that four-letter commands report in addition to the processor's state.
 struct server_facts {
   std::string address;
   std::uint16_t port = 0;
   std::size_t max_connections_per_address = 60;
   std::int64_t started_ms = 0;    ///< Wall clock.
-  std::int64_t trace_mask = 306;  ///< Apache's default. It can be set and asked for, and has no effect.
-  std::string data_dir = {};      ///< Where the snapshots are; empty: there are none.
+  std::int64_t trace_mask = 306;  ///< Apache's default. It can be set and read, but has no effect.
+  std::string data_dir = {};      ///< The snapshot directory. Empty if the server stores nothing.
   std::string data_log_dir = {};
 };
 
-// What words and commands both show.
+// Helpers that the four-letter commands and the admin commands share.
 
-/// Connections, the oldest first.
+/// Returns the connections, oldest first.
 [[nodiscard]] std::vector<const connection*> by_age(const processor& server);
-/// Apache's four letters, or so, for a type of request.
+/// Returns Apache's abbreviation for a request type, such as "CREA".
 [[nodiscard]] std::string_view short_name(wire::opcode type) noexcept;
 [[nodiscard]] std::vector<std::pair<std::string, std::string>> environment_of_server();
-/// Of the files that stand in a folder; 0 where there is none.
+/// Returns the total size of the files in a directory, or 0 if the directory does not exist.
 [[nodiscard]] std::uint64_t bytes_below(const std::string& directory);
 
-/// True for the words that ZooKeeper knows. Anything else at the start of a connection is a frame's length.
+/// True for ZooKeeper's four-letter commands. Any other four bytes at the start of a connection are a frame length.
 [[nodiscard]] bool is_four_letter_word(std::string_view word) noexcept;
 
 /// Replaces an asterisk with all commands except the revealing ones.
 [[nodiscard]] std::vector<std::string> without_revealing_wildcard(std::vector<std::string> words);
 
-/// Which of them are answered: srvr always. "*" stands for all.
+/// The whitelist of four-letter commands. srvr is always allowed, and "*" allows all commands.
 class word_list {
  public:
   explicit word_list(std::vector<std::string> allowed) : allowed_(std::move(allowed)) {}
@@ -51,7 +51,7 @@ class word_list {
   std::vector<std::string> allowed_;
 };
 
-/// The whole answer, after which the connection ends. `asker` is left out of the lists of connections.
+/// Returns the whole response, after which the connection is closed. `asker` is left out of the lists of connections.
 [[nodiscard]] std::string answer(std::string_view word, processor& server, const server_facts& facts,
                                  connection_id asker, instant at);
 [[nodiscard]] std::string refusal(std::string_view word);

@@ -17,7 +17,7 @@ std::string_view without_leading(std::string_view text) {
   return text;
 }
 
-// Java's String.trim takes everything up to the space.
+// Like Java's String.trim, removes spaces and all characters below the space.
 std::string trimmed(const std::string& text) {
   return std::string(detail::trim_if(text, [](char c) { return static_cast<unsigned char>(c) <= ' '; }));
 }
@@ -28,7 +28,7 @@ bool is_continued(std::string_view line) {
   return backslashes % 2 == 1;
 }
 
-// The four digits behind "\u"; they are taken off `text`.
+// Consumes the four hexadecimal digits that follow "\u".
 std::optional<std::uint32_t> take_hex4(std::string_view& text) {
   std::uint32_t value = 0;
   if (text.size() < 4) return std::nullopt;
@@ -38,7 +38,7 @@ std::optional<std::uint32_t> take_hex4(std::string_view& text) {
   return value;
 }
 
-// What stands behind "\u", a surrogate pair as its one character.
+// Consumes the character that follows "\u". A surrogate pair becomes one code point.
 std::optional<std::uint32_t> take_character(std::string_view& text) {
   const auto first = take_hex4(text);
   if (!first || *first < 0xd800 || *first > 0xdfff) return first;
@@ -49,7 +49,7 @@ std::optional<std::uint32_t> take_character(std::string_view& text) {
   return 0x10000 + ((*first - 0xd800) << 10U) + (*second - 0xdc00);
 }
 
-/// @return what is wrong with it, or "".
+/// Returns an error message, or "" on success.
 std::string unescape(std::string_view text, std::string& into) {
   while (!text.empty()) {
     const char c = text.front();
@@ -79,7 +79,7 @@ std::string unescape(std::string_view text, std::string& into) {
   return {};
 }
 
-// Where the key ends: at the first separator without a backslash before it.
+// Returns the position of the first unescaped separator, which ends the key.
 std::size_t end_of_key(std::string_view line) {
   for (std::size_t at = 0; at < line.size(); ++at) {
     if (line[at] == '\\') {

@@ -18,8 +18,8 @@ struct property_line {
 };
 
 struct properties {
-  std::vector<property_line> list;  ///< In the order of the text; a key may stand there more than once.
-  /// Set where the text cannot be read; `list` has what stands before that line.
+  std::vector<property_line> list;  ///< In the order of the text. A key may appear more than once.
+  /// A syntax error. If there is one, `list` has the properties before that line.
   struct fault {
     int line = 0;
     std::string what;
@@ -30,13 +30,13 @@ struct properties {
 /// Java keeps the white space at the end of a value and any that is escaped. ZooKeeper then trims keys and values.
 enum class property_spaces { trimmed, kept };
 
-/// Reads text as java.util.Properties does: `key=value`, `key: value` or `key value`; comments behind '#' or '!' at the
-/// start of a line; a backslash at a line's end joins it with the next; escapes \t \n \r \f \uXXXX, and \x for any other
-/// x as itself. Bytes from 0x80 on stay as they are (Java takes them for Latin-1). NUL characters are refused. What editors
-/// put before the text is understood: see `detail::decode_saved`.
+/// Parses text as java.util.Properties does. A line is `key=value`, `key: value` or `key value`, or a comment that
+/// starts with '#' or '!'. A backslash at the end of a line joins it with the next. The escapes are \t \n \r \f and
+/// \uXXXX, and any other escaped character stands for itself. Bytes from 0x80 up are kept unchanged (Java reads them as
+/// Latin-1). NUL characters are rejected. A byte order mark is handled by `detail::decode_saved`.
 [[nodiscard]] properties parse_properties(std::string_view text, property_spaces spaces = property_spaces::trimmed);
 
-/// A line's text without its end, for a key and a value as they are.
+/// Formats one `key=value` line, without a newline. The value is escaped.
 [[nodiscard]] std::string format_property(std::string_view key, std::string_view value);
 
 }  // namespace zkr::backend

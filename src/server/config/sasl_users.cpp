@@ -18,7 +18,7 @@ constexpr const char* operation = "read SASL users";
 
 std::string_view trimmed(std::string_view text) { return detail::trim(text, " \t\r"); }
 
-// What stands between the quotes, if nothing but a ';' stands behind them.
+// Returns the unescaped text between the quotes. Only a ';' may follow the closing quote.
 std::optional<std::string> password_in(std::string_view text) {
   if (text.empty() || text.front() != '"') return std::nullopt;
   std::string password;

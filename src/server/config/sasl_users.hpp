@@ -8,15 +8,15 @@
 
 namespace zkr::backend {
 
-/// Reads users and passwords: lines `user_NAME="PASSWORD"`, as they stand in the Server section of Apache's jaas.conf, each
-/// with a ';' at its end or without. Backslashes protect quotes and themselves. Empty lines and those that begin with '#'
-/// are passed over. Names with '@' or '/' are refused: Apache takes them apart as principals of Kerberos.
-/// The text can also be a whole JAAS file.
+/// Parses users and passwords from lines `user_NAME="PASSWORD"`, as in the Server section of Apache's jaas.conf. A
+/// trailing ';' is optional. A backslash escapes a quote or a backslash. Empty lines and lines that begin with '#' are
+/// skipped. Names with '@' or '/' are rejected, because Apache splits them as Kerberos principals. The text can also be
+/// a whole JAAS file.
 ///
-/// The error (invalid_argument) says which line is wrong, and nothing of what it holds.
+/// The error (invalid_argument) gives the line number, but never the line's content.
 [[nodiscard]] result<sasl_secrets> parse_sasl_users(std::string_view text, std::string_view file_name);
 
-/// The same, from a file. io_error: it cannot be read.
+/// Like `parse_sasl_users`, but reads a file. Fails with io_error if the file cannot be read.
 [[nodiscard]] result<sasl_secrets> read_sasl_users(const std::string& file);
 
 }  // namespace zkr::backend

@@ -5,14 +5,14 @@
 #include "core/ascii.hpp"
 #include "server/config/setting_rules.hpp"
 
-// Keys that Apache obeys and this server does not: harmless ones, and those that must not be passed over.
+// Lists the keys that Apache supports and this server does not. Some are harmless, and others must not be ignored.
 namespace zkr::backend {
 
 namespace {
 
 using text = std::string_view;
 
-// About elections, files, threads and tuning that this server has not, or has by itself.
+// Keys for elections, files, threads and tuning, which this server either lacks or handles automatically.
 constexpr std::array unneeded{
     text("initLimit"),
     text("syncLimit"),
@@ -88,7 +88,7 @@ constexpr std::array unneeded{
     text("myid"),
 };
 
-// Whole families.
+// Every key with one of these prefixes is unneeded too.
 constexpr std::array unneeded_families{
     text("admin."),
     text("audit."),
@@ -135,7 +135,7 @@ bool has_family(const List& list, text key) {
   return std::any_of(list.begin(), list.end(), [key](text family) { return key.starts_with(family); });
 }
 
-// Apache's flags may be written in any case.
+// Apache's boolean values are case-insensitive.
 bool is_word(text value, text word) { return detail::ascii_lower(value) == word; }
 
 }  // namespace
@@ -160,7 +160,7 @@ bool is_about_members(std::string_view key, std::string_view value) noexcept {
 
 bool is_unneeded(std::string_view key) noexcept {
   key = without_java_prefix(key);
-  // Known, and of those values only that change nothing: see refusal_of.
+  // Only values that change nothing get here. See refusal_of and is_about_members.
   if (key == "standaloneEnabled" || key == "peerType") return true;
   return has(unneeded, key) || has_family(unneeded_families, key) || has(ensemble_keys, key) || has(tls_keys, key) ||
          has(client_auth_keys, key);

@@ -49,7 +49,7 @@ std::string span_to(text value, std::int64_t most, milliseconds& into) {
   return bad;
 }
 
-// Apache's -1 is its default.
+// As in Apache, -1 selects the default.
 std::string bound_to(text value, std::optional<milliseconds>& into) {
   if (value == "-1") {
     into.reset();
@@ -147,7 +147,7 @@ written write_words(const settings& from) {
 }
 
 std::string read_super(settings& into, text value) {
-  // Not shown: it is half of a secret.
+  // The message omits the value, because it is a password hash.
   if (!value.empty() && value.find(':') == text::npos) return "the value must have the form user:hash";
   into.server.super_digest = value;
   return {};
@@ -299,7 +299,7 @@ constexpr std::array rules{
                  [](const settings& s) { return unless_empty(s.server.data_log_dir); }},
     setting_rule{"datadir.autocreate", property, [](settings& s, text v) { return flag_to(v, s.make_folders); },
                  [](const settings& s) { return flag(s.make_folders); }},
-    // Session time-outs are 32-bit milliseconds on the wire; 20 ticks must fit.
+    // Session timeouts are 32-bit milliseconds on the wire, and 20 ticks must fit.
     setting_rule{"tickTime", plain,
                  [](settings& s, text v) { return span_to(v, largest_int / 20, s.server.tick_time); },
                  [](const settings& s) { return ms(s.server.tick_time); }},
@@ -360,7 +360,7 @@ constexpr std::array rules{
     setting_rule{"sessionRequireClientSASLAuth", property,
                  [](settings& s, text v) { return flag_to(v, s.server.require_sasl); },
                  [](const settings& s) { return flag(s.server.require_sasl); }},
-    // Ours: Apache takes them for properties of Java that it does not know, and goes on.
+    // This server's own keys. Apache treats them as unknown Java properties and ignores them.
     setting_rule{"zkrecipes.saslUsers", plain, [](settings& s, text v) { return path_to(v, s.server.sasl_users_file); },
                  [](const settings& s) { return unless_empty(s.server.sasl_users_file); }},
     setting_rule{"zkrecipes.compatibility", plain, read_compatibility, write_compatibility},

@@ -9,11 +9,11 @@
 
 namespace zkr::backend {
 
-/// The HTTP port for administration, as Apache's keys admin.* have it.
+/// The settings of the HTTP admin port, from Apache's keys admin.*.
 struct admin_settings {
-  std::optional<bool> enabled = {};  ///< Unset: where a port is named.
+  std::optional<bool> enabled = {};  ///< If unset, the admin port is enabled when a port is configured.
   bool port_named = false;
-  std::uint16_t port = 8080;  ///< 0: a free one.
+  std::uint16_t port = 8080;  ///< 0 selects a free port.
   std::string address = "127.0.0.1";
   std::string command_url = "/commands";
   bool allows_snapshot = true;
@@ -25,7 +25,7 @@ struct admin_settings {
 /// The settings of TLS, from Apache's keys ssl.*.
 struct secure_settings {
   std::optional<std::uint16_t> port = {};
-  std::string address = {};  ///< Empty: that of the port without TLS.
+  std::string address = {};  ///< If empty, the address of the plaintext port is used.
   std::string key_store = {};
   std::string key_type = {};
   std::string password = {};
@@ -33,7 +33,7 @@ struct secure_settings {
   std::string trust_store = {};
   std::string trust_type = {};
   client_certificates certificates = client_certificates::demanded;
-  bool revocation = false;  ///< Whether certificates that were taken back are to be refused.
+  bool revocation = false;  ///< Whether revoked certificates must be rejected.
   // The server cannot apply these. They are kept so that it can refuse to run TLS without a requested restriction.
   std::string cipher_suites = {};
   std::string protocol = {};
@@ -42,7 +42,8 @@ struct secure_settings {
   bool checks_client_hosts = false;
 };
 
-/// All that a configuration can say: what the server takes as options, and what else Apache knows of files.
+/// Everything that a configuration can set: the server's options, and the other settings of Apache's
+/// configuration files.
 struct server_settings {
   server_options server;
   admin_settings admin;

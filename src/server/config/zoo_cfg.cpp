@@ -13,7 +13,8 @@ namespace zkr::backend {
 
 namespace {
 
-/// HOST:PORT:PORT, maybe with a role, or several with '|' between them.
+/// Whether `links` is HOST:PORT:PORT with an optional role. Of several addresses separated by '|', only the
+/// first is checked.
 bool names_ports(std::string_view links) {
   links = links.substr(0, links.find('|'));
   const auto take_last = [&links] {
@@ -81,7 +82,7 @@ std::string configuration::read_members(std::string_view text, std::string_view 
   return finish_members();
 }
 
-// With one member there is nobody to elect, to be weighed or to follow.
+// Ignores a key about elections, weights or groups, which has no effect with one server. Returns false for other keys.
 bool configuration::take_about_members(const property_line& one, const std::string& place) {
   if (!is_about_members(one.key, one.value)) return false;
   if (about_members_.empty()) about_members_ = fmt::format("{}: {}", place, one.key);
@@ -94,7 +95,7 @@ std::string configuration::finish_members() {
   return take_client_port();
 }
 
-// With one member, Apache runs a single server; the last line of a key counts.
+// With one server.N line, Apache runs standalone. If the same key appears again, the last line wins.
 std::string configuration::take_member(member one) {
   const std::string_view links = std::string_view(one.value).substr(0, one.value.find(';'));
   if (!names_ports(links)) {
@@ -109,7 +110,7 @@ std::string configuration::take_member(member one) {
   return {};
 }
 
-// HOST:PORT:PORT;[ADDRESS:]PORT: what stands behind the semicolon is for clients.
+// Applies the client address, which follows the semicolon in HOST:PORT:PORT;[ADDRESS:]PORT.
 std::string configuration::take_client_port() {
   const std::size_t end = member_ ? member_->value.find(';') : std::string::npos;
   if (end == std::string::npos) return {};
@@ -200,7 +201,7 @@ server_options configuration::options() const {
     made.only_tls = origin("clientPort") == "default";
     if (!secure.address.empty()) made.address = secure.address;
   }
-  // With require_sasl, the server's own asterisk leaves some commands out. One that the operator has written allows all.
+  // With require_sasl, the default asterisk leaves some commands out. An asterisk that the operator wrote allows all.
   if (settings_.words_named && made.require_sasl && std::ranges::count(made.four_letter_words, "*") != 0)
     made.four_letter_words.insert(made.four_letter_words.end(), revealing_words.begin(), revealing_words.end());
   if (settings_.purge_interval == std::chrono::hours(0)) {

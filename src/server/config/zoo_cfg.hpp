@@ -12,41 +12,42 @@
 
 namespace zkr::backend {
 
-/// Settings from several places, and where each came from.
+/// Collects settings from several sources, and records the origin of each.
 class configuration {
  public:
-  /// Reads the text of an Apache zoo.cfg. What it leaves out is as with Apache: a tick is 3 s, old files stay. One line
-  /// server.N is a single server, also where the file wants an ensemble of one; its client port is taken. What it says replaces what was set before; a key that stands there twice, what
-  /// it said first.
+  /// Parses the text of an Apache zoo.cfg. Omitted keys get Apache's defaults: a tick is 3 s, and old files are kept.
+  /// One server.N line means a standalone server, even if the file asks for an ensemble of one, and its client port is
+  /// used. The file's values replace earlier settings. If a key appears twice, the last value wins.
   ///
-  /// @param file  the name by which errors call it.
-  /// @return      the first thing that is wrong, as "FILE:LINE: KEY: WHAT", or "". What stands before it is taken over.
+  /// @param file  The file name for error messages.
+  /// @return      The first error, as "FILE:LINE: KEY: WHAT", or "". The settings before the error are applied.
   [[nodiscard]] std::string read(std::string_view text, std::string_view file);
 
-  /// Reads the file that `dynamic_file` names: lines server.N, which may stand there instead. @return  as with `read`.
+  /// Parses the text of the file that `dynamic_file` names, which may hold the server.N lines. Returns errors
+  /// as `read` does.
   [[nodiscard]] std::string read_members(std::string_view text, std::string_view file);
-  /// What the key dynamicConfigFile says; empty: nothing.
+  /// The value of dynamicConfigFile, or "" if it is not set.
   [[nodiscard]] const std::string& dynamic_file() const noexcept { return dynamic_file_; }
 
-  /// Sets one key. @param origin  what to call the place: "--port".
-  /// @return  what is wrong, as "ORIGIN: WHAT", or "".
+  /// Sets one key. `origin` names the source, such as "--port". Returns an error as "ORIGIN: WHAT", or "".
   [[nodiscard]] std::string set(std::string_view key, std::string_view value, std::string_view origin);
 
-  /// Whether the settings fit each other, in the form of `read`. To be asked when all are there.
+  /// Checks that the settings are consistent, and returns errors as `read` does. Call it after all
+  /// settings are applied.
   [[nodiscard]] std::string check() const;
   [[nodiscard]] std::string check_tls() const;
 
   [[nodiscard]] const server_settings& settings() const noexcept { return settings_; }
-  /// What the settings come to: old files are removed only where they are to be.
+  /// Converts the settings to server options. Old files are purged only if the settings enable purging.
   [[nodiscard]] server_options options() const;
-  /// Keys that Apache obeys, and this server does without; each once, in the order of the file.
+  /// The Apache keys that this server has ignored, without duplicates and in the order of the file.
   [[nodiscard]] const std::vector<std::string>& unneeded() const noexcept { return unneeded_; }
   /// The invalid values that `read` has ignored, in the form of its errors.
   [[nodiscard]] const std::vector<std::string>& ignored() const noexcept { return ignored_; }
   /// Where the key's value comes from: "zoo.cfg:3", "--port", or "default".
   [[nodiscard]] std::string origin(std::string_view key) const;
 
-  /// All settings as a zoo.cfg, each under a comment with its origin. `read` understands it; secrets are left out.
+  /// Formats all settings as a zoo.cfg that `read` accepts, each under a comment with its origin. Secrets are left out.
   [[nodiscard]] std::string print() const;
 
  private:
@@ -65,10 +66,10 @@ class configuration {
   server_settings settings_;
   std::string dynamic_file_;
   std::optional<member> member_;
-  std::string about_members_;  ///< The first key that makes sense with members only, with its place.
+  std::string about_members_;  ///< The location and name of the first key that requires a server.N line.
   std::map<std::string, std::string, std::less<>> origins_;
   std::vector<std::string> unneeded_;
-  std::set<std::string> passed_over_;  ///< The same keys, for searching.
+  std::set<std::string> passed_over_;  ///< The keys of `unneeded_`, for fast lookup.
   std::vector<std::string> ignored_;
 };
 

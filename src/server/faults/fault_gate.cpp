@@ -75,7 +75,7 @@ fault_gate::outcome fault_gate::carry_out(const fault_rules::decision& what, con
       drop_reply(start, from, handshake);
       return close(from);
     case fault_action::expire_session:
-      // Its connection, which may be this one, is closed with it; a handshake is then answered as any other is.
+      // This also closes the session's connection, which may be this one. A handshake then gets its normal reply.
       server_.expire(handshake ? handshake_subject(frame).session_id : of->id, at);
       return pass(from, frame, at);
     case fault_action::refuse_session: refuse(from, frame, at); return outcome::closing;
@@ -93,8 +93,8 @@ fault_gate::outcome fault_gate::close(connection_id which) {
   return outcome::closing;
 }
 
-// Where the reply stands in an output that held `start` bytes before: behind the events that came with it. The end of the
-// output where there is none.
+// Returns the offset of the reply in an output that was `start` bytes long before the request. The reply follows the
+// watch events that the request caused. Returns the end of the output if there is no reply.
 std::size_t fault_gate::reply_behind(std::size_t start, connection_id of, bool handshake) {
   const std::string& output = server_.output(of);
   std::size_t at = std::min(start, output.size());
@@ -115,7 +115,8 @@ void fault_gate::drop_reply(std::size_t start, connection_id of, bool handshake)
   output.erase(at, wire::frame_length_bytes + wire::load_big_endian<std::uint32_t>(&output[at]));
 }
 
-// A wrong password gets the answer that a session that is over gets, and does the session no harm.
+// Clears the handshake's password. A wrong password gets the same reply as an expired session, and does not
+// harm the session.
 void fault_gate::refuse(connection_id from, std::string_view handshake, instant at) {
   std::optional<wire::connect_request> asked = wire::decode_connect_request(handshake);
   if (asked) asked->password = {};
@@ -124,7 +125,7 @@ void fault_gate::refuse(connection_id from, std::string_view handshake, instant 
   pass(from, asked ? std::string_view(changed).substr(wire::frame_length_bytes) : handshake, at);
 }
 
-// The request counts as a sign of life all the same.
+// A throttled request still keeps the session alive.
 void fault_gate::throttle(connection_id from, std::string_view request, instant at) {
   const session* const of = server_.connections().at(from).session;
   server_.touch(of->id, of->timeout, at);

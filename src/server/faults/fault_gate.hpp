@@ -14,39 +14,40 @@
 
 namespace zkr::backend {
 
-/// Which part of an output may be sent yet.
+/// Tracks which part of a connection's output an injected delay holds back.
 class output_hold {
  public:
   [[nodiscard]] bool empty() const noexcept { return holds_.empty(); }
-  /// Everything from there on waits until then.
+  /// Holds back all output from offset `from` until the time `until`.
   void add(std::size_t from, time_point until) { holds_.emplace_back(from, until); }
-  /// Bytes at the beginning of an output of `size` that may be sent.
+  /// Returns how many leading bytes of an output of `size` bytes may be sent now.
   [[nodiscard]] std::size_t open(std::size_t size, time_point now);
-  /// That many bytes were taken out at the beginning.
+  /// Records that `bytes` bytes were removed from the front of the output.
   void taken(std::size_t bytes);
 
  private:
-  std::deque<std::pair<std::size_t, time_point>> holds_;  ///< By position.
+  std::deque<std::pair<std::size_t, time_point>> holds_;  ///< Sorted by offset.
 };
 
-/// What faults have made of one connection.
+/// The effects of injected faults on one connection.
 struct connection_faults {
-  bool deaf = false;                                ///< Input and output are thrown away.
-  std::optional<time_point> input_held_until = {};  ///< No frame is handed over before; the next is not judged again.
-  std::optional<time_point> wake_at = {};           ///< Set by `receive`: look at the connection again then.
+  bool deaf = false;  ///< Input and output are discarded.
+  /// No frame is processed before this time. The delayed frame is then not matched against the rules again.
+  std::optional<time_point> input_held_until = {};
+  /// Set by `receive` to the time at which the listener must check the connection again.
+  std::optional<time_point> wake_at = {};
   output_hold output;
 
-  /// Something waits for its time, and the connection for it.
+  /// Whether an injected delay is holding back input or output.
   [[nodiscard]] bool holds() const noexcept { return input_held_until || !output.empty(); }
   [[nodiscard]] bool held(time_point now) const noexcept { return input_held_until && now < *input_held_until; }
 };
 
-/// Stands between the listener and the processor, and does what the rules say. Without rules it is not there.
-///
-/// @par Threads  the processor's.
+/// Sits between the listener and the processor, and applies the fault rules. Without rules it only forwards frames. Use
+/// it only on the processor's thread.
 class fault_gate {
  public:
-  /// @param rules  null: there never are any.
+  /// `rules` may be null if faults are never injected.
   fault_gate(processor& server, std::shared_ptr<fault_board> rules) : server_(server), rules_(std::move(rules)) {}
 
   [[nodiscard]] bool refuses_connection();
@@ -55,10 +56,10 @@ class fault_gate {
 
   enum class outcome {
     taken,
-    closing,  ///< Taken, and the connection takes no more.
-    held,     ///< Not taken: hand it over again when `input_held_until` has come.
+    closing,  ///< The frame was consumed, and the connection accepts no more.
+    held,     ///< The frame was not consumed. Pass it again at `input_held_until`.
   };
-  /// `processor::receive`, with faults.
+  /// Like `processor::receive`, but applies the fault rules.
   outcome receive(connection_id from, connection_faults& state, std::string_view frame, instant at);
 
  private:

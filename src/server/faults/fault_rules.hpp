@@ -9,14 +9,15 @@
 
 namespace zkr::backend {
 
-/// One thing that happens, as rules see it.
+/// A connection, handshake or request, as the fault rules see it.
 struct fault_subject {
-  fault_point at = fault_point::any_request;  ///< `any_request`: one that has no name of its own.
+  fault_point at = fault_point::any_request;  ///< `any_request` means a request type without a fault point of its own.
   std::int64_t session_id = 0;
   std::vector<std::string_view> paths = {};
 };
 
-/// The table of fault rules: which of them takes what happens. Pure: no clock, no I/O, not synchronised.
+/// The table of fault rules, which decides what rule applies to a subject. It uses no clock or I/O, and
+/// is not thread-safe.
 class fault_rules {
  public:
   struct decision {
@@ -25,27 +26,28 @@ class fault_rules {
     duration delay{};
   };
 
-  /// What is wrong with a rule; null: nothing.
+  /// Returns why a rule is invalid, or null if it is valid.
   [[nodiscard]] static const char* complaint(const fault_rule& about);
 
-  /// Takes a rule without complaints.
+  /// Adds a rule, which must be valid.
   fault_id add(const fault_rule& rule);
   bool remove(fault_id which);
   void clear() { entries_.clear(); }
 
-  /// Counts what happens with each rule that fits, and gives the first that is due. Say `done` when it was carried out.
+  /// Counts the subject for every rule that matches it, and returns the first rule that is due. Call `done` after
+  /// injecting the fault.
   [[nodiscard]] std::optional<decision> match(const fault_subject& what);
   void done(fault_id which);
 
   [[nodiscard]] bool empty() const noexcept { return entries_.empty(); }
   [[nodiscard]] std::vector<fault_report> report() const;
-  /// How often a rule has fired; nothing where there is none.
+  /// Returns how often a rule has fired, or nothing if the rule does not exist.
   [[nodiscard]] std::optional<std::uint64_t> fired(fault_id which) const;
 
  private:
   struct entry {
     fault_report counted;
-    std::uint64_t begun = 0;  ///< Fired, or about to.
+    std::uint64_t begun = 0;  ///< How often the rule has fired or is about to fire.
   };
 
   std::vector<entry> entries_;

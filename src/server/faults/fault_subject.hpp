@@ -6,10 +6,10 @@
 
 namespace zkr::backend {
 
-/// What a request is to fault rules. The paths are those of the frame, and hold as long as it does.
+/// Describes a request for the fault rules. The paths point into `frame`.
 [[nodiscard]] fault_subject request_subject(std::string_view frame, std::int64_t session);
 
-/// The same of a handshake.
+/// Describes a handshake for the fault rules.
 [[nodiscard]] fault_subject handshake_subject(std::string_view frame);
 
 }  // namespace zkr::backend

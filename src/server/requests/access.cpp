@@ -16,14 +16,14 @@ constexpr std::string_view digest_scheme = "digest";
 constexpr std::string_view ip_scheme = "ip";
 constexpr std::string_view super_scheme = "super";
 
-// Apache splits with String.split, which drops empty parts at the end: "a:b:" is as good as "a:b".
+// Apache uses String.split, which drops trailing empty parts, so "a:b:" is as valid as "a:b".
 bool is_digest_id(std::string_view id) {
   std::vector<std::string_view> parts = detail::split(id, ":");
   while (parts.size() > 1 && parts.back().empty()) parts.pop_back();
   return parts.size() == 2;
 }
 
-// Integer.parseInt: an optional sign, digits.
+// Parses an optional sign and digits, like Java's Integer.parseInt.
 std::optional<int> java_int(std::string_view text) {
   const bool negative = !text.empty() && text.front() == '-';
   if (!text.empty() && (text.front() == '-' || text.front() == '+')) text.remove_prefix(1);
@@ -70,7 +70,7 @@ std::optional<network> parse_network(std::string_view text) {
 
 bool fits(const principal& who, const acl_entry& entry) noexcept {
   if (who.scheme != entry.scheme) return false;
-  // SASLAuthenticationProvider lets this user in wherever one of SASL may go.
+  // Apache's SASLAuthenticationProvider lets the user "super" match every sasl entry.
   if (entry.scheme == sasl_scheme && who.id == "super") return true;
   if (entry.scheme != ip_scheme) return who.id == entry.id;
   const std::optional<network> wanted = parse_network(entry.id);
@@ -80,7 +80,7 @@ bool fits(const principal& who, const acl_entry& entry) noexcept {
 
 bool is_world(const acl_entry& entry) noexcept { return entry.scheme == world_scheme && entry.id == "anyone"; }
 
-// What could be a principal of Kerberos, user[/host][@realm], or has no '@' at all.
+// True if `id` has no '@', or has the form of a Kerberos principal, user[/host]@realm.
 bool is_sasl_id(std::string_view id) {
   const std::size_t at = id.find('@');
   if (at == std::string_view::npos) return true;

@@ -13,32 +13,32 @@
 
 namespace zkr::backend {
 
-/// Where a connection comes from.
+/// The remote address of a connection.
 struct peer {
-  std::string address = "127.0.0.1";  ///< Also its identity of scheme "ip".
+  std::string address = "127.0.0.1";  ///< Also the connection's identity in the scheme "ip".
   std::uint16_t port = 0;
 };
 
-/// "127.0.0.1:41234", "[::1]:41234".
+/// Formats the peer as "127.0.0.1:41234" or "[::1]:41234".
 [[nodiscard]] inline std::string client_of(const peer& from) {
   const bool six = from.address.find(':') != std::string::npos;
   return (six ? "[" + from.address + "]" : from.address) + ":" + std::to_string(from.port);
 }
 
-/// A connection as the processor sees it: whose session it carries, who its client is, and what is to be sent to it.
+/// The processor's state for one connection: its session, its client's identities and its pending output.
 struct connection {
   connection_id id = 0;
   backend::peer peer;
-  backend::session* session = nullptr;  ///< Set from the handshake to the end.
-  session_id last_session = 0;          ///< The same as a number, which stays when the session is gone.
+  backend::session* session = nullptr;  ///< Set from the handshake until the connection closes.
+  session_id last_session = 0;          ///< The session's ID, which remains after the session is gone.
   principals who;
-  member_view* sees = nullptr;       ///< Set from the beginning to the end.
-  std::unique_ptr<digest_md5> sasl;  ///< A negotiation, from its first request on.
+  member_view* sees = nullptr;       ///< The view that serves this connection's reads. Never null.
+  std::unique_ptr<digest_md5> sasl;  ///< The SASL negotiation, created by its first request.
   std::string output;
-  bool closing = false;  ///< Nothing is read any more; closed once the output is sent.
-  bool ready = false;    ///< Stands in the processor's list of connections that the caller must look at.
+  bool closing = false;  ///< No more input is read. The connection closes once its output is sent.
+  bool ready = false;    ///< The connection is in the list that the processor's `take_ready` returns.
 
-  // For the four-letter words.
+  // Statistics for the four-letter commands.
   std::int64_t established_ms = 0;
   std::uint64_t received = 0;
   std::uint64_t sent = 0;
@@ -46,7 +46,7 @@ struct connection {
   std::int32_t last_cxid = 0;
   std::int64_t last_zxid = 0;
   std::int64_t last_response_ms = 0;
-  std::uint32_t outstanding = 0;  ///< Requests whose replies have not left.
+  std::uint32_t outstanding = 0;  ///< Requests whose replies have not been sent.
   timing latency;
 };
 

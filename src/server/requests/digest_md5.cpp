@@ -32,7 +32,7 @@ bool is_same_proof(std::string_view one, std::string_view other) {
 std::optional<std::string> digest_md5::respond(std::string_view token) {
   switch (next_) {
     case step::challenge:
-      // Whatever the client has sent with its wish: Java's server does not look at it.
+      // Ignore the client's initial token, as Java's SASL server does.
       next_ = step::response;
       return std::string("realm=\"")
           .append(sasl_realm)

@@ -8,7 +8,7 @@
 
 #include "core/digest_md5.hpp"
 
-// The server's side of SASL's mechanism DIGEST-MD5, as Apache's offers it to kazoo and to Java's clients.
+// The server side of the SASL mechanism DIGEST-MD5, as Apache ZooKeeper offers it to kazoo and Java clients.
 namespace zkr::backend {
 
 using detail::digest_md5_facts;
@@ -17,19 +17,19 @@ using detail::digest_md5_secret;
 using detail::random_nonce;
 using detail::sasl_realm;
 
-/// Secrets by user.
+/// Maps user names to secrets.
 using sasl_secrets = std::map<std::string, std::string, std::less<>>;
 
-/// The server's side of one negotiation: a challenge, one response, the verdict. There is no second attempt.
+/// The server side of one negotiation: a challenge, one response and the result. A client gets no second attempt.
 class digest_md5 {
  public:
-  /// @param secrets  outlives this object.
-  /// @param nonce    never used before, and not to be guessed; printable, without quotes.
+  /// @param secrets  Must outlive this object.
+  /// @param nonce    Must be new, unguessable and printable, and must not contain quotes.
   digest_md5(const sasl_secrets& secrets, std::string nonce) : secrets_(secrets), nonce_(std::move(nonce)) {}
 
-  /// What to answer; nothing: refused.
+  /// Returns the token to send back, or nothing if authentication has failed.
   [[nodiscard]] std::optional<std::string> respond(std::string_view token);
-  /// Who the client is; "" until it has proved it.
+  /// The authenticated user, or "" until authentication succeeds.
   [[nodiscard]] const std::string& user() const noexcept { return user_; }
 
  private:

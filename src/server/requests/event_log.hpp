@@ -13,7 +13,7 @@
 
 namespace zkr::backend {
 
-/// "key=value"; what a client may have chosen stands in there so that it makes neither another pair nor another line.
+/// One "key=value" pair. The value is escaped when it is written, so a client cannot inject another pair or line.
 struct log_field {
   std::string_view key;
   std::string value;
@@ -22,9 +22,7 @@ struct log_field {
 using detail::hex;
 using detail::log_value;
 
-/// What a server tells its operator: lines "event=NAME key=value ...".
-///
-/// @par Threads  none of its own; not synchronised.
+/// The server's log for operators, with lines of the form "event=NAME key=value ...". It is not thread-safe.
 class event_log {
  public:
   using sink = std::function<void(log_level, const std::string&)>;
@@ -33,13 +31,13 @@ class event_log {
   event_log() = default;
   event_log(sink to, log_level least) : to_(std::move(to)), least_(least) {}
 
-  /// Whether it is worth making the fields.
+  /// Whether this level is logged. If it is not, the caller can skip building the fields.
   [[nodiscard]] bool takes(log_level level) const noexcept { return to_ && level <= least_; }
   void write(log_level level, std::string_view event, fields with);
-  /// A warning that others can cause as often as they like: one a second of a kind, which is named by the event and the
-  /// value of the first field; the next one says how many were left out.
+  /// Logs a warning that clients can trigger at any rate. At most one warning of each kind is written per second, and
+  /// the next one reports how many were suppressed. The kind is the event together with the first field's value.
   void warn_seldom(std::string_view event, fields with);
-  /// Says what was left out and not said yet.
+  /// Logs the counts of suppressed warnings that have not been reported yet.
   void finish();
 
  private:
@@ -49,7 +47,7 @@ class event_log {
   };
   sink to_;
   log_level least_ = log_level::info;
-  std::map<std::string, kind> kinds_;  ///< By the beginning of the line: events and reasons, which are few.
+  std::map<std::string, kind> kinds_;  ///< Keyed by event and reason, of which there are few.
 };
 
 }  // namespace zkr::backend

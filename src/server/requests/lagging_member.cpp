@@ -8,7 +8,7 @@ lagging_member::lagging_member(const database& leader, const profile& behavior)
     : state_(leader.last_zxid()), watched_(behavior) {
   if (behavior.keeper) state_.keep_pzxid_on_removal();
   for (const auto& [id, timeout] : leader.sessions()) state_.restore_session(id, timeout);
-  // Parents first, children in order of their creation.
+  // Copy parents first, and children in order of creation.
   const node* at = &leader.nodes().root();
   while (at != nullptr) {
     node copy = *at;

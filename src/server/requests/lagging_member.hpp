@@ -7,16 +7,17 @@
 
 namespace zkr::backend {
 
-/// A fault: a member of an ensemble that is behind. It gets every transaction, and applies none before it is told to.
+/// Imitates a lagging server of an ensemble, for fault injection. It receives every transaction, but applies them
+/// only in `catch_up`.
 class lagging_member {
  public:
-  /// Begins with all that `leader` holds.
+  /// Starts with a copy of the leader's state.
   lagging_member(const database& leader, const profile& behavior);
   lagging_member(const lagging_member&) = delete;
   lagging_member& operator=(const lagging_member&) = delete;
 
   void append(const transaction& what);
-  /// Applies what was appended up to now. `changes_of(zxid)` gives the sink for each transaction's changes.
+  /// Applies all appended transactions. `changes_of(zxid)` returns the sink for each transaction's changes.
   template <typename ChangesOf>
   void catch_up(ChangesOf changes_of) {
     for (; !missed_.empty(); missed_.pop_front()) {
@@ -35,7 +36,7 @@ class lagging_member {
   database state_;
   watches watched_;
   member_view seen_{state_, watched_};
-  std::deque<std::string> missed_;  ///< As a log has them: they own what they are made of.
+  std::deque<std::string> missed_;  ///< Transactions in log encoding, because a decoded one does not own its data.
 };
 
 }  // namespace zkr::backend

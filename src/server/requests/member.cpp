@@ -1,8 +1,8 @@
 #include "server/requests/processor.hpp"
 #include "server/requests/replies.hpp"
 
-// What a processor does as a member of an ensemble: another decides, it applies. (Used by the simulation; this server
-// has no quorum protocol.)
+// The processor as a server of an ensemble: it applies what the leader decides. Only the simulation uses this, because
+// the bundled server has no quorum protocol.
 namespace zkr::backend {
 
 void processor::begin_epoch(std::int64_t zxid) noexcept { state_.restore_zxid(zxid); }
@@ -52,7 +52,7 @@ void processor::admit(connection_id which, std::string_view handshake, session_i
   if (who == nullptr || who->closing || !asked) return;
   const duration timeout = negotiated(asked->timeout_ms);
   session* to = granted == 0 ? nullptr : sessions_.find(granted);
-  // It may be known here later than to whoever has granted it.
+  // This server may learn of the session later than the server that created it.
   if (granted != 0 && to == nullptr) to = &sessions_.add(granted, timeout, at.now);
   welcome(*who, *asked, to, timeout, at);
 }

@@ -5,7 +5,7 @@
 
 namespace zkr::backend {
 
-/// What a connection sees: a state, and the watches that tell of its changes.
+/// The state that a connection reads, and the watches on that state.
 struct member_view {
   const database& state;
   backend::watches& watched;

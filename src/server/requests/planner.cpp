@@ -31,16 +31,17 @@ std::optional<create_mode> mode_of(std::int32_t flags) noexcept {
   return std::nullopt;
 }
 
-// Outside of a multi, Apache lets the type of the request decide about containers and TTL nodes: createContainer makes
-// one whatever its flags are, and create with the flag of a container makes a plain node. Inside, the flags decide.
+// Determines the kind of znode to create. Outside a multi, Apache lets the request type decide for containers and TTL
+// znodes: createContainer creates a container whatever its flags are, and create with the container flag creates a
+// persistent znode. Inside a multi, the flags decide.
 errc settle(create_mode& mode, const wire::create_request& request, bool in_multi, ttl_nodes ttl) noexcept {
   const bool wants_ttl = mode.kind == node_kind::ttl;
-  // Apache cannot make such an operation: the whole multi fails.
+  // Apache cannot construct such an operation, so the whole multi fails.
   if (wants_ttl && in_multi && request.type != wire::opcode::create_ttl) return errc::marshalling_error;
   if (wants_ttl && ttl == ttl_nodes::disabled) return errc::unimplemented;
   if (wants_ttl && (request.ttl_ms < 1 || request.ttl_ms > largest_ttl_ms)) return errc::bad_arguments;
   if (in_multi) return errc::ok;
-  // Apache accepts a createTTL of another mode where its TTL is negative, and dies when it reads its log again.
+  // Apache accepts a createTTL with a non-TTL mode if the TTL is negative, and then crashes when it replays its log.
   if (request.type == wire::opcode::create_ttl) return wants_ttl ? errc::ok : errc::bad_arguments;
   if (request.type == wire::opcode::create_container) {
     mode.kind = node_kind::container;
@@ -50,7 +51,7 @@ errc settle(create_mode& mode, const wire::create_request& request, bool in_mult
   return errc::ok;
 }
 
-// Apache writes a create2 inside a multi as a create; 3.8 cannot read anything else back.
+// Apache logs a create2 inside a multi as a create, and 3.8 cannot read anything else back.
 wire::opcode record_type(node_kind kind, wire::opcode asked, bool in_multi) noexcept {
   switch (kind) {
     case node_kind::container: return wire::opcode::create_container;
@@ -93,7 +94,7 @@ std::optional<planner::facts> planner::look(std::string_view path) const {
                &state_.acl_of(*found)};
 }
 
-// As Apache has it, also inside of a multi: against what was used before it.
+// As in Apache, an operation of a multi is checked against the usage before the multi.
 bool planner::fits_quota(std::string_view path, std::int64_t more_bytes, std::int64_t more_nodes) const {
   if (quota_ == quota_limits::ignored) return true;
   const auto over = exceeded_quota(state_.nodes(), path, more_bytes, more_nodes);
@@ -159,7 +160,7 @@ errc planner::plan(const wire::remove_request& request, remove_record& into) {
 
 errc planner::plan(const wire::set_data_request& request, set_data_record& into) {
   const std::optional<facts> found = look(request.path);
-  // A path that names a node is valid: it was checked when the node was made. Only the alias "" is not.
+  // The path of an existing znode was validated at its creation. The only exception is "", the alias of the root.
   if (!found || request.path.empty()) return is_valid(request.path) ? errc::no_node : errc::bad_arguments;
   if (!allowed(*found, perms::write)) return errc::no_auth;
   if (!fits_quota(request.path, bytes_of(request.data) - found->data_bytes, 0)) return errc::quota_exceeded;

@@ -16,7 +16,7 @@
 
 namespace zkr::backend {
 
-/// Who asks.
+/// The session and identities behind a request.
 struct requester {
   std::int64_t session = 0;
   const principals& who;
@@ -29,26 +29,26 @@ enum class quota_limits { ignored, enforced };
 /// For simulations: returns the number of an ephemeral sequential znode, given its parent and the parent's creations so far.
 using sequence_numbering = std::function<std::int32_t(std::string_view parent, std::int32_t creations)>;
 
-/// Checks writes against the state, in Apache's order, and turns them into records. Changes nothing.
+/// Checks writes against the state, in the same order as Apache, and turns them into records. It changes nothing.
 ///
-/// A multi's operations see what earlier ones will have done: an overlay holds the few facts about the nodes that the
-/// multi touches. (The alternative, applying and undoing, would make the tree change before the transaction exists,
-/// and would have to restore every field of every parent.) A single write has no overlay and allocates nothing for one.
+/// Each operation of a multi must see the effects of the earlier ones, so an overlay holds a few facts about the znodes
+/// that the multi touches. (Applying and undoing instead would change the tree before the transaction exists, and would
+/// have to restore every field of every parent.) A single write needs no overlay and allocates nothing for it.
 class planner {
  public:
-  /// @param events  gets quotas that are exceeded.
+  /// Exceeded quotas are logged to `events`.
   planner(const database& state, const requester& by, ttl_nodes ttl, quota_limits quota, accepted_ids also,
           event_log& events, const sequence_numbering& numbering) noexcept
       : state_(state), by_(by), ttl_(ttl), quota_(quota), also_(also), events_(events), numbering_(numbering) {}
 
-  /// `into` is the record where the result is ok.
+  /// Each overload fills `into` if it returns ok.
   [[nodiscard]] errc plan(const wire::create_request& request, create_record& into);
   [[nodiscard]] errc plan(const wire::remove_request& request, remove_record& into);
   [[nodiscard]] errc plan(const wire::set_data_request& request, set_data_record& into);
   [[nodiscard]] errc plan(const wire::set_acl_request& request, set_acl_record& into);
   [[nodiscard]] errc plan(const wire::check_request& request, check_record& into);
-  /// The operation that fails becomes an error record, and those behind it too (-2). One that cannot even be judged
-  /// (marshalling_error) fails the whole request.
+  /// The operation that fails becomes an error record, and so do all later ones (with code -2). An operation that
+  /// cannot even be checked (marshalling_error) fails the whole request.
   [[nodiscard]] multi_record plan(const wire::multi_request& request);
 
  private:
@@ -62,7 +62,7 @@ class planner {
     std::int64_t data_bytes = 0;
     const acl_list* acl = nullptr;
   };
-  /// A node as a multi's operations have left it; no facts: removed.
+  /// A znode after the multi's operations so far. `now` is empty if the znode does not exist.
   struct pending {
     std::optional<facts> now;
     acl_list own_acl;

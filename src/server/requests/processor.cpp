@@ -54,7 +54,7 @@ void processor::adopt_state(time_point now) {
   if (profile_.keeper) state_.keep_pzxid_on_removal();
   for (const auto& [id, timeout] : state_.sessions()) {
     sessions_.add(id, std::chrono::milliseconds(timeout), now);
-    // A clock that was put back must not make ids that are in use.
+    // If the clock was set back, do not hand out IDs that are in use.
     const bool same_server = id >> 56U == next_session_ >> 56U;
     if (same_server && id >= next_session_) next_session_ = id + 1;
   }
@@ -94,7 +94,7 @@ void processor::close(connection_id which) {
   if (connection* found = find(which)) close(*found);
 }
 
-// From here on nothing reaches this connection: no reply, no event.
+// After this, the connection gets no more replies or events.
 void processor::close(connection& which) {
   if (which.closing) return;
   which.closing = true;
@@ -144,7 +144,7 @@ void processor::answered(connection_id to, const unanswered& which, time_point n
   statistics_.latencies.add(average, which.count);
   if (connection* found = find(to)) {
     found->latency.add(now - which.last, average, now - which.first, which.count);
-    // A fault may have swallowed some before they came here.
+    // Fault injection may have dropped some of the requests before the processor counted them.
     const std::uint32_t known = std::min(which.count, found->outstanding);
     found->outstanding -= known;
     outstanding_ -= known;
@@ -184,7 +184,7 @@ bool processor::receive(connection_id from, std::string_view frame, instant at) 
 }
 
 std::size_t processor::expect(std::string_view input) const noexcept {
-  constexpr std::size_t path_at = 8;  // behind xid and type, in every request about a node
+  constexpr std::size_t path_at = 8;  // after the xid and type, in every request that names a znode
   std::array<std::size_t, 16> hashes{};
   std::size_t count = 0;
   std::size_t looked_at = 0;
@@ -195,7 +195,7 @@ std::size_t processor::expect(std::string_view input) const noexcept {
     wire::reader behind_header(split.frame.substr(std::min(path_at, split.frame.size())));
     hashes[count] = state_.nodes().table().expect_slot(behind_header.string());
   }
-  if (count < 2) return looked_at;  // it is served at once
+  if (count < 2) return looked_at;  // a single request is served immediately, so there is nothing to overlap
   for (std::size_t i = 0; i < count; ++i) state_.nodes().table().expect_node(hashes[i]);
   return looked_at;
 }
@@ -207,7 +207,7 @@ duration processor::negotiated(std::int32_t timeout_ms) const noexcept {
 void processor::greet(connection& who, std::string_view frame, instant at) {
   const std::optional<wire::connect_request> asked = wire::decode_connect_request(frame);
   if (lags_) who.sees = &behind_->seen();
-  // A client that has seen more than this server must not be served by it: it would see time run backwards.
+  // A client that has seen a newer zxid than this server is rejected below, because it would see time run backwards.
   if (!asked) return give_up(who, "malformed handshake");
   ++statistics_.handshakes;
   // A holder from before a restart must learn at once that its session is gone, because its lock is free again.
@@ -229,7 +229,7 @@ void processor::greet(connection& who, std::string_view frame, instant at) {
     ++statistics_.created_sessions;
     tell("session_created", id, who.peer);
   } else if (asked->password == view(password_of(asked->session_id))) {
-    // The password comes first: a stranger who knows a session's number cannot throw its client out.
+    // Check the password first, so that knowing a session's ID is not enough to disconnect its client.
     to = sessions_.find(asked->session_id);
     if (to != nullptr) tell("session_resumed", to->id, who.peer);
   }
@@ -274,7 +274,8 @@ void processor::attach(connection& who, session& to, instant) {
 
 void processor::end_session(session_id which, std::int32_t cxid, instant at) {
   close_session_record record;
-  // A journal's record has a largest size. What does not stand in it goes all the same: the session owns it.
+  // A journal record has a size limit. Ephemeral znodes that do not fit are still deleted, because the
+  // session owns them.
   std::size_t bytes = 0;
   for (const auto& [zxid, one] : state_.nodes().ephemerals_of(which)) {
     bytes += one->path.size() + sizeof(std::int32_t);
@@ -292,7 +293,7 @@ void processor::end_session(session_id which, std::int32_t cxid, instant at) {
 bool processor::expire(session_id which, instant at) {
   const session* found = sessions_.find(which);
   if (found == nullptr) return false;
-  // The connection is closed without a message, and before its own watches could make one.
+  // Close the connection silently, before the deletions could trigger its own watches.
   if (connection* carrier = find(found->connection)) close(*carrier);
   end_session(which, 0, at);
   ++statistics_.expired_sessions;
@@ -338,7 +339,7 @@ std::optional<time_point> processor::next_tick() const noexcept {
 void processor::reap(instant at) {
   std::vector<std::string> due;
   for (const auto& [zxid, one] : state_.nodes().containers()) {
-    // A container in which there never was anything may be about to be used.
+    // Keep a container that has never had a child, because it may be about to be used.
     if (one->num_children == 0 && one->creations > 0) due.emplace_back(one->path);
   }
   for (const auto& [zxid, one] : state_.nodes().ttl_nodes()) {
@@ -399,7 +400,8 @@ void processor::dispatch(call& of) {
     case opcode::who_am_i: return who_am_i(of);
     case opcode::close_session: return close_session(of);
     case opcode::reconfig: return reconfig(of);
-    // A check of its own: 3.8 never answers a successful one and writes a log that it cannot read again.
+    // A check outside a multi is rejected. Apache 3.8 never answers a successful one, and writes a log that
+    // it cannot replay.
     case opcode::check:
     case opcode::notification:
     case opcode::delete_container:

@@ -26,37 +26,38 @@
 
 namespace zkr::backend {
 
-/// What counts as a sign of life of a session: its client's requests, or only what `processor::touch` reports.
+/// What keeps a session alive: its client's requests, or only calls of `processor::touch`.
 enum class session_touches { by_requests, by_caller };
 
 struct processor_options {
-  std::chrono::milliseconds tick_time{2000};          ///< Sessions end at most this long after their time-out. > 0.
-  std::chrono::milliseconds min_session_timeout{-1};  ///< Negative: 2 ticks, as Apache's.
-  std::chrono::milliseconds max_session_timeout{-1};  ///< Negative: 20 ticks.
-  std::chrono::milliseconds reap_interval{60'000};    ///< How often containers and TTL nodes are looked at. > 0.
-  std::int64_t server_number = 1;                     ///< Top byte of session ids, 0 to 254.
-  std::int64_t first_session_id = 0;                  ///< 0: from `server_number` and the clock.
+  std::chrono::milliseconds tick_time{2000};          ///< The longest delay of a session's expiry. Must be positive.
+  std::chrono::milliseconds min_session_timeout{-1};  ///< If negative, 2 ticks, as in Apache.
+  std::chrono::milliseconds max_session_timeout{-1};  ///< If negative, 20 ticks.
+  /// How often containers and TTL znodes are checked. Must be positive.
+  std::chrono::milliseconds reap_interval{60'000};
+  std::int64_t server_number = 1;     ///< The top byte of session IDs, 0 to 254.
+  std::int64_t first_session_id = 0;  ///< If 0, it is derived from `server_number` and the clock.
   ttl_nodes ttl = ttl_nodes::enabled;
   quota_limits quota = quota_limits::ignored;
   compatibility compat = compatibility::v3_8;
-  std::string super_digest;  ///< "user:base64(sha1(user:password))" of the super user; "": none.
-  sasl_secrets sasl_users;   ///< Who may prove to be who with SASL; empty: there is no SASL.
+  std::string super_digest;  ///< The superuser's "user:base64(sha1(user:password))", or "" for none.
+  sasl_secrets sasl_users;   ///< The users that may authenticate with SASL. If empty, SASL is off.
   session_touches touches = session_touches::by_requests;
-  bool allow_reconfig = false;                            ///< Whether it is unimplemented and not switched off.
-  bool x509 = false;                                      ///< Whether clients may have certificates.
-  bool require_sasl = false;                              ///< Whether clients must do so before anything else.
+  bool allow_reconfig = false;  ///< If true, reconfig fails with unimplemented instead of reconfig_disabled.
+  bool x509 = false;            ///< Whether clients may have certificates.
+  bool require_sasl = false;    ///< Whether clients must authenticate with SASL before any other request.
   std::size_t max_watches_per_connection = 1'000'000;     ///< A connection that sets more is closed.
-  std::size_t max_output_bytes = std::size_t{64} << 20U;  ///< A connection for which more is waiting is closed.
+  std::size_t max_output_bytes = std::size_t{64} << 20U;  ///< A connection with more pending output is closed.
   sequence_numbering numbering = {};  ///< If it is empty, a znode gets the count of its parent's creations.
-  /// The server is alone and has no data directory. A client that has seen more then comes from an earlier run.
+  /// The server is standalone without a data directory. A client with a newer zxid then comes from an earlier run.
   bool forgets_at_restart = false;
   std::size_t max_multi_read_ops = 1000;  ///< A larger `multiRead` is rejected. With 0, there is no limit.
 };
 
-/// What has happened since the start (or the last reset).
+/// Counters since the start or the last reset.
 struct processor_statistics {
   static constexpr std::size_t opcode_offset = 16;
-  /// By opcode + opcode_offset; unknown types count in the first slot.
+  /// Indexed by opcode + opcode_offset. Types outside the range count in slot 0.
   std::array<std::uint64_t, 128> requests{};
   std::uint64_t received = 0;  ///< Frames, handshakes included.
   std::uint64_t sent = 0;      ///< Replies and events.
@@ -65,10 +66,10 @@ struct processor_statistics {
   std::uint64_t created_sessions = 0;
   std::uint64_t expired_sessions = 0;
   std::uint64_t rejected_connections = 0;
-  std::uint64_t handshakes = 0;       ///< That could be read.
+  std::uint64_t handshakes = 0;       ///< Only well-formed ones.
   std::uint64_t left_by_clients = 0;  ///< Connections that the other side closed.
   std::uint64_t failed_auths = 0;
-  timing latency;  ///< From the receipt of a request until its reply left.
+  timing latency;  ///< From receiving a request to sending its reply.
   histogram latencies;
 
   [[nodiscard]] static std::size_t slot(wire::opcode type) noexcept {
@@ -77,95 +78,94 @@ struct processor_statistics {
   }
 };
 
-/// The server without its sockets and clocks: frames in, frames out, one at a time.
+/// The server without sockets and clocks. It takes one frame at a time and produces frames.
 ///
-/// Each call does all of its work before it returns: the request is applied, then the events that it caused stand in
-/// the outputs of the connections that watch, then its reply stands in its own connection's output. What has to be sent
-/// therefore stands in the right order, and all calls together are one serial history.
+/// Each call completes its work before it returns. It applies the request, appends the resulting watch events to the
+/// outputs of the watching connections, and then appends the reply to the requester's output. Output is therefore
+/// always in the right order, and all calls together form one serial history.
 ///
-/// Use: `open` a connection; hand each frame (without its length; the first is the handshake) to `receive`; call `tick`
-/// no later than `next_tick`. After any of these, `take_ready` names the connections that have something in `output` to
-/// send (whole frames, with their lengths; take it out by clearing the string) or that `is_closing`: send what is left,
-/// drop the connection, and call `disconnect`.
+/// To use it, `open` a connection, and pass each frame to `receive` without its length prefix. The first frame is the
+/// handshake. Call `tick` no later than `next_tick`. After each of these calls, `take_ready` lists the connections that
+/// need attention. Send their `output` (whole frames with length prefixes) and clear the string. If a connection
+/// `is_closing`, send its remaining output, close it, and call `disconnect`.
 ///
-/// @par Threads  none of its own; not synchronised.
+/// It starts no threads and is not thread-safe.
 class processor {
  public:
-  /// @param state  what the server starts with; the sessions in it have their time-outs from now on.
-  /// @param log    gets every transaction before it is applied; null: nothing outlives this object.
-  /// @param events  null: nobody is told.
+  /// @param state   The initial state. The timeouts of its sessions start now.
+  /// @param log     Receives every transaction before it is applied. If null, nothing is persisted.
+  /// @param events  The operator's log. May be null.
   processor(processor_options options, instant started, database state = {}, journal* log = nullptr,
             event_log* events = nullptr);
   processor(const processor&) = delete;
   processor& operator=(const processor&) = delete;
 
   [[nodiscard]] connection_id open(peer from, instant at);
-  /// The client has shown a certificate for this subject.
+  /// Records that the client has presented a certificate for this subject.
   void identify(connection_id which, std::string subject);
-  /// Takes one frame. Frames of connections that are closing or unknown have no effect.
-  /// @return true while the connection takes more frames.
+  /// Processes one frame, and returns true if the connection accepts more. Frames of closing or unknown
+  /// connections are ignored.
   bool receive(connection_id from, std::string_view frame, instant at);
-  /// What the frames at the beginning of `input` ask for is brought nearer, if it can be told: the memory of the nodes
-  /// is waited for once and not once each. Has no other effect, whatever `input` is.
-  /// @return how many bytes it looked at.
+  /// Prefetches the znodes that the first frames of `input` name, so that their cache misses overlap. It has no other
+  /// effect, whatever `input` contains. Returns the number of bytes that it examined.
   std::size_t expect(std::string_view input) const noexcept;
-  /// Replies have left. @param which  the requests, as they were received.
+  /// Records that the replies to the requests in `which` have been sent.
   void answered(connection_id to, const unanswered& which, time_point now);
-  /// The connection is gone. Its session lives on until it times out or its client comes back.
+  /// Forgets a closed connection. Its session stays alive until it times out, and the client may reconnect.
   void disconnect(connection_id which);
-  /// Ends sessions whose time is over, and reaps containers and TTL nodes when their interval has passed.
-  /// @param most_sessions  how many end at once; where more are over, `next_tick` is in the past.
+  /// Expires the sessions that have timed out, and deletes containers and TTL znodes every `reap_interval`. At most
+  /// `most_sessions` expire in one call. If more are due, `next_tick` returns a time in the past.
   void tick(instant at, std::size_t most_sessions = static_cast<std::size_t>(-1));
-  /// When `tick` has something to do, as far as is known now.
+  /// The earliest time at which `tick` is known to have work.
   [[nodiscard]] std::optional<time_point> next_tick() const noexcept;
 
-  /// Replaces `into` by the connections that need the caller's attention, each once, and forgets them.
+  /// Replaces `into` with the connections that need the caller's attention, each listed once, and resets the list.
   void take_ready(std::vector<connection_id>& into);
-  /// What is to be sent. The connection must be open (not yet disconnected), and the reference holds as long as it is.
+  /// Returns the connection's pending output. Call it, and use the reference, only before `disconnect`.
   [[nodiscard]] std::string& output(connection_id of);
   [[nodiscard]] bool is_closing(connection_id which) const noexcept;
 
-  /// Removes ephemeral nodes whose session does not live. To be called once, after the start.
+  /// Deletes ephemeral znodes whose session does not exist. Call it once, after the start.
   void remove_orphans(instant at);
-  /// Puts another state in the place of this one; its sessions have their time-outs from now on. There must be no
-  /// connections.
+  /// Replaces the state. The timeouts of its sessions start now. No connection may be open.
   void restore(database state, instant at);
-  /// Ends a session as if its time were over. @return false where there is none.
+  /// Expires a session as if it had timed out. Returns false if the session does not exist.
   bool expire(session_id which, instant at);
   /// See `database::set_next_sequence`.
   bool set_next_sequence(std::string_view path, std::int32_t number) noexcept {
     return state_.set_next_sequence(path, number);
   }
-  /// A fault: connections that say hello from now on are served as by a member of an ensemble that applies nothing but
-  /// what they need: their own writes and syncs, with all that was before.
+  /// Injects lag. Connections that send their handshake from now on are served by a lagging replica. The replica
+  /// catches up only when one of them writes or syncs.
   void begin_lag();
-  /// The member applies everything, from now on at once; connections stay with it.
+  /// Ends the lag. The replica catches up and then applies each transaction immediately. Its connections stay on it.
   void end_lag();
-  /// Closes a connection without a word; its session lives on.
+  /// Closes a connection silently. Its session stays alive.
   void close(connection_id which);
-  /// The same, for a fault of its client that the operator should know of.
+  /// Closes a connection because of a client error, and logs a warning.
   void give_up(connection_id which, std::string_view why);
 
-  // As a member of an ensemble (member.cpp).
+  // Functions for a server of an ensemble (member.cpp).
 
-  /// The next transaction is the one after `zxid`.
+  /// Makes `zxid` the last zxid, so that the next transaction follows it.
   void begin_epoch(std::int64_t zxid) noexcept;
-  /// Applies a transaction that another has made, and answers who asked for it.
-  /// @param reply  a whole frame, for the connection `to`; nothing where there is no such connection (any more).
+  /// Applies a transaction that another server has created. `reply` is a whole frame for the connection `to`, and is
+  /// dropped if that connection does not exist.
   void replay(const transaction& what, std::string_view reply, connection_id to, instant at);
-  /// Puts a reply that another has made into a connection's output.
+  /// Appends a reply that another server has produced to a connection's output.
   void answer(connection_id to, std::string_view reply);
-  /// Answers a handshake as another has decided: `granted` is the session, 0 for a refusal.
+  /// Answers a handshake that another server has decided. `granted` is the session ID, or 0 for a rejection.
   void admit(connection_id which, std::string_view handshake, session_id granted, instant at);
-  /// Sessions whose time is over, each reported once: whoever asks ends them with `expire`, and may take his time.
+  /// Returns the sessions that have timed out, each only once. The caller must `expire` them, but may do so later.
   [[nodiscard]] std::vector<session_id> take_expired(instant at) { return sessions_.take_expired(at.now); }
-  /// Something was heard of a session's client elsewhere. @return false where there is no such session.
+  /// Renews a session whose client was heard by another server. Returns false if the session does not exist.
   bool touch(session_id which, duration timeout, instant at);
 
-  /// Takes over what does not stand for what is there already: the tick, the ids of sessions, certificates and the version stay.
+  /// Applies new options, except those on which existing state depends: the tick, the session IDs, x509,
+  /// forgets_at_restart and the compatibility profile.
   void change(processor_options options);
 
-  // What the four-letter words and the tests look at.
+  // Accessors for the four-letter commands and the tests.
   [[nodiscard]] event_log& events() noexcept { return events_; }
   [[nodiscard]] const journal* log() const noexcept { return log_; }
   [[nodiscard]] std::uint64_t outstanding() const noexcept { return outstanding_; }
@@ -173,7 +173,7 @@ class processor {
   [[nodiscard]] const profile& behavior() const noexcept { return profile_; }
   [[nodiscard]] const database& state() const noexcept { return state_; }
   [[nodiscard]] const session_tracker& sessions() const noexcept { return sessions_; }
-  /// Of all connections but those that lag.
+  /// The watches of all connections except those on the lagging replica.
   [[nodiscard]] const watches& watched() const noexcept { return watches_; }
   [[nodiscard]] std::size_t watch_count() const noexcept {
     return watches_.size() + (behind_ != nullptr ? behind_->watched().size() : 0);
@@ -187,7 +187,7 @@ class processor {
   void reset_connection_statistics() noexcept;
 
  private:
-  /// One request on its way through.
+  /// One request that is being processed.
   struct call {
     connection& from;
     wire::request_header header;
@@ -210,7 +210,8 @@ class processor {
   void close(connection& which);
   void give_up(connection& which, std::string_view why);
   void make_ready(connection& which);
-  /// Closes a connection whose output nobody takes, or that asked for too much at once. @return true where it did.
+  /// Closes a connection whose output exceeds the limit, because the client does not read it or has requested too much
+  /// at once. Returns true if it closed the connection.
   bool close_if_over(connection& which);
   void reap(instant at);
   [[nodiscard]] connection* find(connection_id which) noexcept;
@@ -275,7 +276,7 @@ class processor {
   session_tracker sessions_;
   watches watches_{profile_};
   member_view current_{state_, watches_};
-  std::unique_ptr<lagging_member> behind_;  ///< From the first lag on.
+  std::unique_ptr<lagging_member> behind_;  ///< Created by the first `begin_lag`.
   bool lags_ = false;
   std::unordered_map<connection_id, connection> connections_;
   std::vector<connection_id> ready_;
@@ -283,7 +284,7 @@ class processor {
   session_id next_session_;
   time_point next_reap_;
   processor_statistics statistics_;
-  std::uint64_t outstanding_ = 0;  ///< Of all connections.
+  std::uint64_t outstanding_ = 0;  ///< Unanswered requests of all connections.
 };
 
 }  // namespace zkr::backend

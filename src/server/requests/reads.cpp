@@ -4,12 +4,12 @@
 #include "server/state/paths.hpp"
 #include "wire/keeper.hpp"
 
-// Requests that look at the state (and may leave a watch), and those about the client itself.
+// Read requests, which may set a watch, and requests about the client's own identity.
 namespace zkr::backend {
 
 namespace {
 
-// The fields of a message that would be made only to be encoded: a reply goes from the node into the output.
+// These write a reply's fields straight from the znode into the output, without building a message first.
 void write_data(wire::writer& to, const node& of) {
   if (of.null_data) {
     to.int32(-1);
@@ -104,7 +104,7 @@ void processor::get_children(call& of) {
   }
 }
 
-// One server, one history: everything that was committed before is applied already, but by a member that lags.
+// A single server has already applied every committed transaction. Only the lagging replica has to catch up.
 void processor::sync(call& of) {
   wire::sync_request asked;
   wire::read(of.body, asked);
@@ -133,7 +133,7 @@ void processor::get_all_children_number(call& of) {
   if (top == nullptr) return reply_empty(of, errc::no_node);
   if (!permits(of.from.sees->state.acl_of(*top), perms::read, of.from.who)) return reply_empty(of, errc::no_auth);
   std::int32_t count = 0;
-  // Down to the first child, else to the next sibling of the nearest ancestor that has one.
+  // Walk depth first: go to the first child, or else to the next sibling of the nearest ancestor that has one.
   for (const node* at = top->first_child; at != nullptr;) {
     ++count;
     if (at->first_child != nullptr) {
@@ -143,14 +143,14 @@ void processor::get_all_children_number(call& of) {
     while (at != top && at->next_sibling == nullptr) at = at->parent;
     at = at == top ? nullptr : at->next_sibling;
   }
-  // Apache counts by prefix, and "/" has that of "".
+  // Apache counts by path prefix, so for the path "" it also counts "/".
   if (asked.path.empty()) ++count;
   reply_frame(*this, of).body().int32(count);
 }
 
 namespace {
 
-// Reads that follow one another as one request: each stands alone.
+// Executes the reads of a multiRead. Each read succeeds or fails independently.
 class multi_reader {
  public:
   multi_reader(const database& state, const principals& who, wire::writer& to, bool as_keeper)
@@ -210,7 +210,7 @@ void processor::multi_read(call& of) {
   if (options_.max_multi_read_ops != 0 && asked.operations.size() > options_.max_multi_read_ops)
     return reply_empty(of, errc::bad_arguments);
 
-  // What cannot be read at all ends the reply: with an error, and with the results until then.
+  // A malformed operation ends the reply, which then has an error code and the results so far.
   const auto& all = asked.operations;
   const auto end = only_writes ? all.begin() : std::find_if(all.begin(), all.end(), has_null_path);
   const bool bad = only_writes || end != all.end();
@@ -218,7 +218,7 @@ void processor::multi_read(call& of) {
     reply_frame reply(*this, of, bad ? errc::marshalling_error : errc::ok);
     const multi_reader read(of.from.sees->state, of.from.who, reply.body(), profile_.keeper);
     for (auto operation = all.begin(); operation != end; ++operation) {
-      // A small request can name a large node very often.
+      // A small request can name a large znode many times.
       if (of.from.output.size() > options_.max_output_bytes) break;
       std::visit(read, *operation);
     }
@@ -227,7 +227,7 @@ void processor::multi_read(call& of) {
   close_if_over(of.from);
 }
 
-// ---- the client itself ----------------------------------------------------------------------------------------------
+// ---- authentication -------------------------------------------------------------------------------------------------
 
 void processor::who_am_i(call& of) {
   reply_frame reply(*this, of);
@@ -238,7 +238,7 @@ void processor::who_am_i(call& of) {
   }
 }
 
-// Applied at once and answered in its turn: Apache lets the answer overtake earlier ones, which no client needs.
+// The reply is sent in request order. Apache lets it overtake earlier replies, but no client depends on that.
 void processor::auth(call& of) {
   wire::auth_request asked;
   wire::read(of.body, asked);
@@ -260,7 +260,7 @@ void processor::sasl(call& of) {
   const auto answer = [&](errc code, std::optional<std::string_view> token) {
     reply_frame(*this, of, of.header.xid, code, 0).body().buffer(token);
   };
-  // What Apache answers where none is configured is an empty success.
+  // If SASL is not configured, Apache replies with success and no token.
   if (options_.sasl_users.empty()) return answer(errc::ok, std::nullopt);
   wire::sasl_request asked;
   wire::read(of.body, asked);

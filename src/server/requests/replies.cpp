@@ -17,7 +17,7 @@ void processor::event_sender::tell(const watch_table::receivers& who, wire::even
     if (to == nullptr || to->closing) continue;
     const bool checked = acl != open_acl_id && server_.profile_.events_need_read;
     if (checked && !permits(seen_.state.acls().list(acl), perms::read, to->who)) continue;
-    // Clients ignore the zxid; 3.9 fills it in (ZOOKEEPER-4655).
+    // Clients ignore the zxid, but 3.9 fills it in (ZOOKEEPER-4655).
     wire::append_event_frame(to->output, {type, 3, path}, server_.profile_.events_have_zxid ? zxid_ : -1);
     ++to->sent;
     ++server_.statistics_.sent;

@@ -4,8 +4,8 @@
 
 namespace zkr::backend {
 
-/// A reply being written straight into its connection's output: the header at construction, the frame's length at the
-/// end. Its zxid is the last one, which for a write is its own.
+/// Writes a reply straight into its connection's output. The constructor writes the header, and the destructor fills in
+/// the frame length. The reply carries the last zxid, which for a write is the write's own.
 class processor::reply_frame {
  public:
   reply_frame(processor& server, const call& of, errc code = errc::ok)
@@ -34,10 +34,10 @@ class processor::reply_frame {
   std::size_t start_;
 };
 
-/// Tells watchers of changes, each in its own connection's output.
+/// Appends watch events to the outputs of the watching connections.
 ///
-/// Only those that may read the node are told (CVE-2024-23944): for a change of children, the parent. Who may not has
-/// used up its watch all the same.
+/// A client gets an event only if it may read the znode, or the parent for a change of children (CVE-2024-23944). A
+/// one-shot watch is consumed even if its event is withheld.
 class processor::event_sender final : public change_sink {
  public:
   event_sender(processor& server, member_view& seen, std::int64_t zxid) : server_(server), seen_(seen), zxid_(zxid) {}

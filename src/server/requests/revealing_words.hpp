@@ -5,7 +5,7 @@
 
 namespace zkr::backend {
 
-/// The four-letter commands that name znodes or sessions. A session's password follows from its ID.
+/// The four-letter commands that reveal znode paths or session IDs. A session's password can be derived from its ID.
 inline constexpr std::array<std::string_view, 4> revealing_words{"cons", "dump", "wchc", "wchp"};
 
 }  // namespace zkr::backend

@@ -44,7 +44,7 @@ void session_tracker::remove(session_id id) { sessions_.erase(id); }
 void session_tracker::set_timeout(session& which, duration timeout, time_point now) {
   which.timeout = timeout;
   touch(which, now);
-  // A later deadline is found when the bucket comes up; an earlier one needs a bucket of its own.
+  // A later deadline is noticed when the old bucket is due. An earlier deadline needs an earlier bucket.
   if (bucket_of(which.deadline) < which.bucket_) schedule(which);
 }
 
@@ -55,7 +55,7 @@ std::vector<session_id> session_tracker::take_expired(time_point now, std::size_
     auto next = due.begin();
     for (; next != due.end() && expired.size() < most; ++next) {
       session* found = find(*next);
-      // Closed meanwhile, or moved to an earlier bucket.
+      // The session has been closed, or has moved to an earlier bucket.
       if (found == nullptr || found->bucket_ != bucket) continue;
       if (bucket_of(found->deadline) > bucket) {
         schedule(*found);

@@ -15,40 +15,40 @@ namespace zkr::backend {
 
 using session_id = std::int64_t;
 
-/// One client's session, as far as time and connections are concerned.
+/// The timing and the connection of one session.
 struct session {
   session_id id = 0;
   duration timeout{};
-  time_point deadline;           ///< When it is over unless something is heard before.
-  std::uint64_t connection = 0;  ///< Where its client is now; 0: nowhere.
+  time_point deadline;           ///< When the session expires, unless the client is heard from before.
+  std::uint64_t connection = 0;  ///< The client's current connection, or 0.
 
  private:
   friend class session_tracker;
   std::int64_t bucket_ = 0;
 };
 
-/// Which sessions live, and which are over. Deadlines are looked at in buckets one tick wide, so that a session ends at
-/// its deadline or at most one tick later, and that neither hearing from a session nor a tick costs anything for the
-/// others. Pure: no clock.
+/// Tracks which sessions are alive and which have timed out. Deadlines are grouped in buckets of one tick, so a session
+/// expires at its deadline or at most one tick later. The cost of a touch or a tick does not depend on the other
+/// sessions. It reads no clock.
 class session_tracker {
  public:
   explicit session_tracker(duration tick) : tick_(tick) {}
 
   session& add(session_id id, duration timeout, time_point now);
-  /// The session while it lives; the address holds until then.
+  /// Returns the session, or null. The pointer is valid until the session is removed.
   [[nodiscard]] session* find(session_id id) noexcept;
   [[nodiscard]] const session* find(session_id id) const noexcept;
   void remove(session_id id);
 
-  /// Something was heard: the deadline is one time-out away.
+  /// Moves the deadline to one timeout from now.
   void touch(session& which, time_point now) noexcept { which.deadline = now + which.timeout; }
-  /// A client came back and negotiated anew.
+  /// Sets the timeout that a reconnecting client has negotiated, and touches the session.
   void set_timeout(session& which, duration timeout, time_point now);
 
-  /// Sessions whose time is over, oldest deadline first, and not more than `most`: the others can still be heard from.
-  /// They stay until `remove`; each is reported once.
+  /// Returns at most `most` sessions that have timed out, earliest bucket first. The rest can still be renewed. Each
+  /// session is reported once, and stays in the tracker until `remove`.
   [[nodiscard]] std::vector<session_id> take_expired(time_point now, std::size_t most = static_cast<std::size_t>(-1));
-  /// When to ask next.
+  /// When to call `take_expired` next.
   [[nodiscard]] std::optional<time_point> next_check() const noexcept;
 
   [[nodiscard]] std::size_t size() const noexcept { return sessions_.size(); }
@@ -65,14 +65,14 @@ class session_tracker {
 
 using session_password = std::array<char, 16>;
 
-/// Apache's derivation: a data folder that moves keeps its clients' passwords valid. Not a secret for anyone who has
-/// read Apache's source; it keeps honest clients apart.
+/// Derives the password as Apache does, so that passwords stay valid when a data directory moves between the two
+/// servers. Anyone who has read Apache's source can compute it. It only keeps well-behaved clients apart.
 [[nodiscard]] session_password password_of(session_id id) noexcept;
 [[nodiscard]] inline std::string_view view(const session_password& password) noexcept {
   return {password.data(), password.size()};
 }
 
-/// The first id that a server hands out, as Apache makes it: its number in the top byte, then bits of the clock.
+/// Returns a server's first session ID as Apache builds it: the server number in the top byte, then bits of the clock.
 [[nodiscard]] session_id first_session_id(std::int64_t server_number, std::int64_t wall_ms) noexcept;
 
 }  // namespace zkr::backend

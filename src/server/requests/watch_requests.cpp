@@ -1,9 +1,9 @@
 #include "server/requests/replies.hpp"
 
-// addWatch, checkWatches, removeWatches, and setWatches, with which a client takes its watches to a new connection.
+// addWatch, checkWatches, removeWatches and setWatches. A client uses setWatches to restore watches after a reconnect.
 namespace zkr::backend {
 
-// Memory that a client can make the server use has a bound: who goes beyond loses the connection.
+// Limits the memory that a client can make the server use, by closing a connection with too many watches.
 void processor::check_watch_limit(connection& of) {
   if (of.sees->watched.watches_of(of.id) > options_.max_watches_per_connection) give_up(of, "too many watches");
 }
@@ -34,19 +34,20 @@ void processor::change_watches(call& of) {
   const auto kind = static_cast<watches::kind>(asked.kind);
   bool found = false;
   if (wire::is_null(asked.path)) {
-    // Is not the empty path, which is the root's second name.
+    // A null path matches no watch. It differs from the empty path, which is an alias of the root.
   } else if (asked.type == wire::opcode::remove_watches) {
     found = as_3_9 ? of.from.sees->watched.remove(asked.path, of.from.id, kind)
                    : of.from.sees->watched.remove_all(asked.path, of.from.id, kind);
   } else {
-    // 3.8 forgets to ask whose watch it is.
+    // Apache 3.8 does not check which connection owns the watch.
     found = as_3_9 ? of.from.sees->watched.contains(asked.path, of.from.id, kind)
                    : of.from.sees->watched.contains_any(asked.path, kind);
   }
   reply_empty(of, found ? errc::ok : errc::no_watcher);
 }
 
-// Tells what the client missed between `relative_zxid` and now, and registers the rest. No permission is asked for.
+// Sends the events that the client has missed since `relative_zxid`, and registers the other watches. ACLs are checked
+// only if the profile has `missed_events_need_read`.
 void processor::set_watches(call& of) {
   wire::set_watches_request asked;
   wire::read(of.body, asked, of.header.type);

@@ -26,7 +26,7 @@ void make_unique(watch_table::receivers& list) {
 const watch_table::watcher* watch_table::find(std::string_view path, connection_id who) const noexcept {
   const auto on_path = by_path_.find(path);
   if (on_path == by_path_.end()) return nullptr;
-  // Asked first, because a path may have very many watchers.
+  // Check the connection's index first, because a path may have very many watchers.
   const auto of_connection = by_connection_.find(who);
   if (of_connection == by_connection_.end() || !of_connection->second.contains(&on_path->first)) return nullptr;
   const auto found = std::find_if(on_path->second.begin(), on_path->second.end(),
@@ -73,7 +73,7 @@ bool watch_table::remove(std::string_view path, connection_id who, std::uint8_t 
   return true;
 }
 
-// Of one path, without touching the list of its watchers.
+// Removes the path from the connection's index, but leaves the path's list of watchers unchanged.
 void watch_table::forget(connection_id who, const std::string& path) noexcept {
   const auto of_connection = by_connection_.find(who);
   of_connection->second.erase(&path);
@@ -141,7 +141,7 @@ std::vector<std::pair<std::string_view, watch_table::receivers>> watch_table::li
   return list;
 }
 
-// ---- both -----------------------------------------------------------------------------------------------------------
+// ---- both tables ----------------------------------------------------------------------------------------------------
 
 void watches::add_persistent(std::string_view path, connection_id who) {
   data_.add(path, who, watch_mode::persistent);

@@ -16,28 +16,28 @@ namespace zkr::backend {
 
 using connection_id = std::uint64_t;
 
-/// How long a watch lasts and how far it reaches. Bits: one connection may have all of them on one path.
+/// The kinds of watch. They are bit flags, because one connection may have all of them on one path.
 enum class watch_mode : std::uint8_t { one_shot = 1, persistent = 2, recursive = 4 };
 
-/// One of ZooKeeper's two tables of watches, data or children: who watches which path, and how.
+/// One of ZooKeeper's two watch tables, for data or for children. It records which connection watches which path.
 class watch_table {
  public:
   using receivers = std::vector<connection_id>;
 
   watch_table() = default;
-  /// @param one_mode  whether a watch replaces the connection's earlier watch on the same path.
+  /// If `one_mode` is true, a watch replaces the connection's earlier watch on the same path.
   explicit watch_table(bool one_mode) : one_mode_(one_mode) {}
 
   void add(std::string_view path, connection_id who, watch_mode mode);
-  /// Takes out those of `modes` (a set of bits). @return true where there was one.
+  /// Removes the watches in the bit set `modes`. Returns true if there was one.
   bool remove(std::string_view path, connection_id who, std::uint8_t modes);
   [[nodiscard]] bool contains(std::string_view path, connection_id who, std::uint8_t modes) const noexcept;
   [[nodiscard]] bool is_watched(std::string_view path) const noexcept { return by_path_.find(path) != by_path_.end(); }
   void remove_connection(connection_id who);
 
-  /// Appends who has to hear of an event of `path` itself; uses up their one-shot watches.
+  /// Appends the connections with a non-recursive watch on `path`, and removes their one-shot watches.
   void fire(std::string_view path, receivers& into);
-  /// The same for recursive watches on the path and on all of its ancestors.
+  /// Appends the connections with a recursive watch on `path` or on one of its ancestors.
   void fire_recursive(std::string_view path, receivers& into) const;
   /// Appends the connections that have a recursive watch on exactly this path.
   void collect_recursive(std::string_view path, receivers& into) const;
@@ -46,7 +46,7 @@ class watch_table {
   [[nodiscard]] std::size_t watched_paths() const noexcept { return by_path_.size(); }
   [[nodiscard]] std::size_t watching_connections() const noexcept { return by_connection_.size(); }
   [[nodiscard]] std::size_t watches_of(connection_id who) const noexcept;
-  /// Everything, for the four-letter words: paths sorted, connections in order of registration.
+  /// Lists all watches for the four-letter commands. Paths are sorted, and connections are in order of registration.
   [[nodiscard]] std::vector<std::pair<std::string_view, receivers>> listing() const;
 
  private:
@@ -67,10 +67,10 @@ class watch_table {
   bool one_mode_ = false;
 };
 
-/// All watches of a server. Knows who is to be told what, in which order; telling them is the caller's part.
+/// All watches of a server. It decides which connections get which events, and in what order. The caller sends them.
 class watches {
  public:
-  /// What checkWatches and removeWatches name (`remove_watches_request::kind`).
+  /// The watch types of checkWatches and removeWatches (`remove_watches_request::kind`).
   enum class kind : std::int32_t { children = 1, data = 2, any = 3, persistent = 4, recursive = 5 };
 
   watches() = default;
@@ -85,17 +85,17 @@ class watches {
   void add_persistent(std::string_view path, connection_id who);
   void add_recursive(std::string_view path, connection_id who);
   [[nodiscard]] bool contains(std::string_view path, connection_id who, kind which) const noexcept;
-  /// Apache 3.8's idea of it: whether anybody watches the path in that table.
+  /// Like checkWatches in Apache 3.8: whether any connection watches the path in that table.
   [[nodiscard]] bool contains_any(std::string_view path, kind which) const noexcept;
   bool remove(std::string_view path, connection_id who, kind which);
-  /// Apache 3.8's way: all watches in that table, however long they last.
+  /// Like removeWatches in Apache 3.8: removes the connection's watches of every mode from that table.
   bool remove_all(std::string_view path, connection_id who, kind which);
   void remove_connection(connection_id who);
 
-  /// Who is to be told of each of a change's events; each list has no connection twice. Valid until the next call.
+  /// The receivers of each event of one change. No list has duplicates. The lists are valid until the next call.
   struct fired {
     const watch_table::receivers& of_node;    ///< created, removed or data_changed, from the data table.
-    const watch_table::receivers& of_self;    ///< Removed only: child watchers that the list before does not hold.
+    const watch_table::receivers& of_self;    ///< For a deletion: child watchers that are not in `of_node`.
     const watch_table::receivers& of_parent;  ///< children_changed of the parent.
   };
   fired created(std::string_view path, std::string_view parent);
@@ -117,7 +117,7 @@ class watches {
   watch_table children_;
   bool one_mode_ = false;
   bool fires_recursive_ = true;  ///< If false, the caller sends the events of recursive watches separately.
-  // Kept between calls: firing allocates only where more connections watch than ever before.
+  // Reused between calls, so that firing allocates only if there are more watchers than ever before.
   watch_table::receivers of_node_;
   watch_table::receivers of_self_;
   watch_table::receivers of_parent_;

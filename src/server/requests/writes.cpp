@@ -2,8 +2,8 @@
 
 #include "server/requests/replies.hpp"
 
-// Requests that change the state: each is checked, becomes a transaction with a zxid of its own, even where it fails,
-// and is applied; the events it causes stand in their outputs before its reply does.
+// Write requests. Each one is checked, becomes a transaction with its own zxid (even if it fails), and is applied. Its
+// watch events are queued before its reply.
 namespace zkr::backend {
 
 applied processor::commit(transaction& what, std::int64_t session, std::int32_t cxid, instant at,
@@ -40,7 +40,8 @@ std::size_t acl_bytes(const acl_list& list) noexcept {
   return bytes;
 }
 
-// What a record holds beyond the request that it was made from: "auth" in an ACL becomes every identity of the client.
+// Estimates how much larger a record can be than its request. For example, "auth" in an ACL expands to all identities
+// of the client.
 struct growth {
   std::size_t operator()(const create_record& record) const noexcept { return acl_bytes(record.acl) + 32; }
   std::size_t operator()(const set_acl_record& record) const noexcept { return acl_bytes(record.acl); }
@@ -57,7 +58,7 @@ struct growth {
 
 }  // namespace
 
-// Larger ones could not be read again.
+// A record above the size limit could not be read back.
 bool processor::fits_journal(const call& of, const transaction& what) const {
   if (log_ == nullptr && behind_ == nullptr) return true;
   if (of.frame_bytes + std::visit(growth{}, what.record) <= largest_record_bytes) return true;
@@ -133,8 +134,8 @@ bool is_unreadable(const operation_record& record) {
   return error != nullptr && error->code == errc::marshalling_error;
 }
 
-// What the result of an operation looks like follows what it made, not how it was asked for: a container or a TTL node
-// answers as create2, a create2 of a plain node as create (until ZOOKEEPER-4026).
+// The form of a create's result depends on the kind of znode, not on the request type. A container or a TTL znode gets
+// a create2 result. A create2 of a plain znode gets a create result (before ZOOKEEPER-4026).
 struct multi_result_writer {
   wire::writer& to;
   const wire::multi_operation& asked;
@@ -170,7 +171,7 @@ void processor::multi(call& of) {
   }
   if (std::any_of(asked.operations.begin(), asked.operations.end(), lacks_path)) {
     if (profile_.logs_pathless_multi) return fail_write(of, errc::marshalling_error);
-    // Apache 3.8 trips over it before anything is a transaction, and still sends the end of the results.
+    // Apache 3.8 fails before it creates a transaction, but still sends the end marker of the results.
     reply_frame reply(*this, of, errc::marshalling_error);
     return wire::write_multi_end(reply.body());
   }
@@ -184,7 +185,8 @@ void processor::multi(call& of) {
   std::vector<applied> parts;
   commit(what, by.session, of.header.xid, of.at, &parts);
 
-  // A failed multi is a success that consists of errors: ok before the operation that failed, -2 behind it.
+  // A failed multi gets a successful reply that consists of error results: ok before the failed operation, and
+  // -2 after it.
   reply_frame reply(*this, of);
   const bool failed = has_failed(record);
   for (std::size_t i = 0; i < record.operations.size(); ++i) {
@@ -198,7 +200,7 @@ void processor::multi(call& of) {
   wire::write_multi_end(reply.body());
 }
 
-// A standalone server has no ensemble to reconfigure; the request is a write all the same, once it can be read.
+// A standalone server has no ensemble to reconfigure. A well-formed request still counts as a failed write.
 void processor::reconfig(call& of) {
   wire::reconfig_request asked;
   wire::read(of.body, asked);

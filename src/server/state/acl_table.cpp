@@ -11,7 +11,7 @@ const acl_list& missing_acl() {
 
 acl_table::acl_table() { acquire(read_acl()); }
 
-// The list as the protocol writes it: equal lists, and no others, have equal bytes.
+// Uses the wire encoding as the key, because two ACLs are equal exactly if their encodings are.
 std::string acl_table::key_of(const acl_list& list) {
   std::string key;
   wire::writer(key).acl(list);

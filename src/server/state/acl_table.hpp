@@ -14,24 +14,24 @@ using acl_id = std::int64_t;
 
 /// world:anyone:31, never stored (Apache's OPEN_UNSAFE_ACL_ID).
 inline constexpr acl_id open_acl_id = -1;
-/// world:anyone:1, that of /zookeeper/config: always there.
+/// world:anyone:1, the ACL of /zookeeper/config. It is always in the table.
 inline constexpr acl_id read_only_acl_id = 1;
 
-/// Stands where a snapshot names a list that it does not hold; it lets nobody in. Apache writes the lists before the nodes
-/// while clients go on: what they changed meanwhile stands in the log behind.
+/// A placeholder for an ACL that a snapshot refers to but does not contain. It grants nothing. Apache writes the ACLs
+/// before the znodes while it keeps serving clients, so an ACL that was added in between is only in the log.
 [[nodiscard]] const acl_list& missing_acl();
 
-/// The access lists of all nodes, each stored once: nodes hold its number. Counted, so that lists nobody uses go away.
+/// The ACLs of all znodes. Each is stored once, and znodes hold its ID. Reference counts remove unused ACLs.
 class acl_table {
  public:
   acl_table();
 
-  /// The number of a list, for one more node.
+  /// Returns the ACL's ID, and adds a reference.
   acl_id acquire(const acl_list& list);
   void release(acl_id id) noexcept;
   [[nodiscard]] const acl_list& list(acl_id id) const noexcept;
   [[nodiscard]] std::size_t size() const noexcept { return entries_.size(); }
-  /// Calls `visit(id, list)` for every list but the open one.
+  /// Calls `visit(id, list)` for every ACL except the open ACL.
   template <typename Visitor>
   void for_each(Visitor visit) const {
     for (const auto& [id, one] : entries_) visit(id, one.list);

@@ -44,7 +44,7 @@ class database::applier {
     if (parent == nullptr) return {errc::no_node, {}};
     node* const present = into_.nodes_.find(record.path);
     const bool exists = present != nullptr;
-    // A create that was part of the snapshot already still updates its parent, but only where it is of type 1.
+    // If the snapshot already has the znode, only a plain create (type 1) still updates the parent.
     if (!exists || record.type == wire::opcode::create) count_creation(*parent, record.parent_creations);
     if (exists) {
       if (into_.acl_of(*present) == missing_acl()) guard(*present, record.acl);
@@ -95,7 +95,7 @@ class database::applier {
   applied operator()(const close_session_record& record) const {
     into_.sessions_.erase(header_.session);
     for (const std::string& path : record.paths) remove(path);
-    // Apache removes what the record forgot as well.
+    // Like Apache, also delete the ephemeral znodes that the record does not list.
     std::vector<std::string> left;
     for (const auto& [zxid, one] : into_.nodes_.ephemerals_of(header_.session)) left.emplace_back(one->path);
     for (const std::string& path : left) remove(path);
@@ -143,7 +143,7 @@ class database::applier {
       remove(std::string(leaf->path));
     }
 
-    // The path and the list must outlive the node: watchers are told by them.
+    // Keep the path and the ACL beyond the deletion, because the watch events need them.
     const std::string removed_path(found->path);
     const acl_id acl = found->acl;
     const auto bytes = static_cast<std::int64_t>(found->data.size());

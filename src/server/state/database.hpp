@@ -11,8 +11,8 @@
 
 namespace zkr::backend {
 
-/// Learns of every change, right after it was made; for removals, of what was there. Decides who is told: the lists are
-/// those that guard the node and its parent at this moment.
+/// Is notified right after every change. The ACLs are those of the znode (before a deletion) and of its parent at that
+/// moment, so that the sink can decide which clients get an event.
 class change_sink {
  public:
   virtual ~change_sink() = default;
@@ -26,17 +26,18 @@ class change_sink {
   change_sink& operator=(const change_sink&) = default;
 };
 
-/// What a transaction, or one operation of a multi, came to.
+/// The result of a transaction, or of one operation of a multi.
 struct applied {
   errc code = errc::ok;
-  stat_t stat;  ///< Of the node that was created or changed.
+  stat_t stat;  ///< The Stat of the created or changed znode.
 };
 
-/// The replicated state of a server: nodes, sessions with their time-outs, and the last zxid. `apply` is the only thing
-/// that changes it, and depends on nothing but the state and the transaction.
+/// The replicated state of a server: the znodes, the sessions with their timeouts, and the last zxid. Apart
+/// from restoring and fault injection, only `apply` changes it, and the result depends only on the state
+/// and the transaction.
 class database {
  public:
-  /// Nothing but what every server has.
+  /// Creates a database with only the built-in znodes.
   database() noexcept : database(0) {}
   explicit database(std::int64_t last_zxid) noexcept : last_zxid_(last_zxid) {}
 
@@ -44,26 +45,26 @@ class database {
   [[nodiscard]] const acl_table& acls() const noexcept { return acls_; }
   [[nodiscard]] const acl_list& acl_of(const node& of) const noexcept { return acls_.list(of.acl); }
   [[nodiscard]] std::int64_t last_zxid() const noexcept { return last_zxid_; }
-  /// Time-outs in ms, by session.
+  /// Maps session IDs to timeouts in ms.
   [[nodiscard]] const std::unordered_map<std::int64_t, std::int32_t>& sessions() const noexcept { return sessions_; }
 
-  /// Applies a transaction. What does not fit the state (it happens when a log is replayed over a snapshot that is newer
-  /// in parts) changes what Apache lets it change; the zxid counts in any case.
-  /// @param parts  gets one entry for each operation of a multi.
+  /// Applies a transaction. It may conflict with the state when a log is replayed over a fuzzy snapshot. It then has
+  /// the same effect as in Apache, and the zxid still advances. `parts` gets one entry for each operation of a multi.
   applied apply(const transaction& what, change_sink& changes, std::vector<applied>* parts = nullptr);
-  /// A fault, not a transaction: the next sequential child of a node gets this number. @return false without the node.
+  /// Sets the number of a znode's next sequential child, for fault injection and without a transaction. Returns false
+  /// if the znode does not exist.
   bool set_next_sequence(std::string_view path, std::int32_t number) noexcept;
 
   /// From now on, deleting a znode leaves the pzxid of its parent unchanged, as in ClickHouse Keeper.
   void keep_pzxid_on_removal() noexcept { removal_sets_pzxid_ = false; }
 
-  // What a snapshot holds, put into a new database.
+  // These functions load a snapshot into a new database.
 
   void restore_session(std::int64_t id, std::int32_t timeout_ms) { sessions_[id] = timeout_ms; }
-  /// @return false where there can be no such node, or there is one already.
+  /// Returns false if the znode cannot exist at this path, or already exists.
   bool restore_node(std::string_view path, node&& stored, const acl_list& acl);
   void restore_zxid(std::int64_t zxid) noexcept { last_zxid_ = zxid; }
-  /// Once all nodes are there: what depends on several of them.
+  /// Recomputes the quota usage. Call it after all znodes are restored.
   void finish_restoring();
 
  private:

@@ -6,10 +6,10 @@
 
 namespace zkr::backend {
 
-/// One moment on both clocks. The server core reads no clock: whoever calls it says what time it is.
+/// One moment on both clocks. The server core reads no clock, so its caller passes the time in.
 struct instant {
-  time_point now;            ///< Counts session time-outs.
-  std::int64_t wall_ms = 0;  ///< Since 1970; becomes ctime and mtime, and ages TTL nodes.
+  time_point now;            ///< For session timeouts.
+  std::int64_t wall_ms = 0;  ///< Since 1970. For ctime, mtime and the age of TTL znodes.
 };
 
 }  // namespace zkr::backend

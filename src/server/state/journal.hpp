@@ -8,28 +8,27 @@
 
 namespace zkr::backend {
 
-/// What a journal has done since it was opened.
+/// Statistics since the journal was opened.
 struct journal_figures {
   timing syncs;
-  std::uint64_t slow_syncs = 0;      ///< Longer than an operator was promised.
-  timing snapshots;                  ///< Those made while it ran.
-  std::int64_t snapshot_zxid = 0;    ///< Of the newest one.
+  std::uint64_t slow_syncs = 0;      ///< Syncs that exceeded the slow-fsync threshold.
+  timing snapshots;                  ///< Snapshots written since the start.
+  std::int64_t snapshot_zxid = 0;    ///< The zxid of the newest snapshot.
   std::uint64_t piled_up_bytes = 0;  ///< The size of the files at the last warning that they pile up, or 0.
 };
 
-/// Where transactions go so that they outlive the process. What reflects one of them must not be shown to anybody before
-/// `durable` has reached it.
+/// Stores transactions durably. No client may see the effect of a transaction before `durable` has reached its zxid.
 class journal {
  public:
   virtual ~journal() = default;
 
-  /// Takes the next transaction. Its views need not stay.
+  /// Appends the next transaction. Its views need to be valid only during the call.
   virtual void append(const transaction& what) = 0;
-  /// What was appended so far may be written now.
+  /// Lets the journal start writing the appended transactions.
   virtual void submit() = 0;
-  /// All transactions up to this one are on the disk.
+  /// The highest zxid up to which all transactions are on disk.
   [[nodiscard]] virtual std::int64_t durable() const noexcept = 0;
-  /// So much waits to be written that nothing more should be asked for.
+  /// Whether the write backlog is so large that the server should stop reading requests.
   [[nodiscard]] virtual bool is_behind() const noexcept { return false; }
   [[nodiscard]] virtual journal_figures figures() const { return {}; }
 
@@ -39,7 +38,7 @@ class journal {
   journal& operator=(const journal&) = default;
 };
 
-/// Largest record, in bytes, that goes into a journal: what Apache's readers take, less room for headers.
+/// The size limit of a journal record: the most that Apache can read, minus room for headers.
 inline constexpr std::size_t largest_record_bytes = 2'000'000;
 
 }  // namespace zkr::backend

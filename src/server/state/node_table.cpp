@@ -27,7 +27,7 @@ void destroy(node* which) noexcept {
   ::operator delete(which);
 }
 
-// Whoever finds a node reads its fields next: they come while the path is compared.
+// Prefetches the znode's fields, which the caller will read next, while the path is being compared.
 void fetch(const node* which) noexcept {
   constexpr std::size_t cache_line_bytes = 64;
   for (std::size_t at = 0; at < sizeof(node); at += cache_line_bytes) {
@@ -101,7 +101,7 @@ void node_table::erase(node& which) noexcept {
   std::size_t gap = first(std::hash<std::string_view>()(which.path));
   while (slots_[gap].at != &which) gap = after(gap);
   slots_[gap] = {};
-  // Whoever was put behind the gap because of it moves up: a search ends at a free slot.
+  // Shift back the entries that probed past the gap, because a search stops at a free slot.
   for (std::size_t i = after(gap); slots_[i].at != nullptr; i = after(i)) {
     const std::size_t mask = slots_.size() - 1;
     const std::size_t wanted_to_here = (i - first(slots_[i].hash)) & mask;

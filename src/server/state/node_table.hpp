@@ -8,8 +8,8 @@ namespace zkr::backend {
 
 struct node;
 
-/// The nodes by path. A lookup among very many nodes costs what it touches in memory, hence: hashes stand in one array,
-/// next to each other where they collide, and a node has its path behind it in the same block.
+/// A hash table of znodes by path. In a large tree, cache misses dominate the cost of a lookup. The table therefore
+/// keeps the hashes in one array with linear probing, and stores each path in the same allocation as its znode.
 class node_table {
  public:
   node_table() = default;
@@ -18,11 +18,11 @@ class node_table {
   ~node_table();
 
   [[nodiscard]] node* find(std::string_view path) const noexcept;
-  /// Brings what a search will look at nearer, without waiting for it: of many paths first `expect_slot` for each, then
-  /// `expect_node` with what that gave. Changes nothing.
+  /// These prefetch the memory for a later lookup, and change nothing. For a batch of paths, first call `expect_slot`
+  /// for each path, and then `expect_node` with each returned hash.
   [[nodiscard]] std::size_t expect_slot(std::string_view path) const noexcept;
   void expect_node(std::size_t hash) const noexcept;
-  /// Makes a node; its path must be free. It stays where it is until it is erased.
+  /// Creates a znode at a path that is not in use. Its address is stable until it is erased.
   node& insert(std::string_view path);
   void erase(node& which) noexcept;
   [[nodiscard]] std::size_t size() const noexcept { return size_; }
@@ -40,13 +40,13 @@ class node_table {
     node* at = nullptr;
   };
 
-  /// The slot at which the search for a hash begins, and the one behind another.
+  /// The first slot to probe for a hash, and the slot to probe after `index`.
   [[nodiscard]] std::size_t first(std::size_t hash) const noexcept { return hash & (slots_.size() - 1); }
   [[nodiscard]] std::size_t after(std::size_t index) const noexcept { return (index + 1) & (slots_.size() - 1); }
   void put(slot added) noexcept;
   void grow();
 
-  std::vector<slot> slots_;  ///< A power of two, at least a quarter of them free; or none.
+  std::vector<slot> slots_;  ///< Empty, or a power of two in size with at least a quarter free.
   std::size_t size_ = 0;
 };
 

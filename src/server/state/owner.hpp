@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <limits>
 
-// The raw ephemeralOwner of a node says of which kind it is (Apache's EphemeralType). Clients see sessions only.
+// The raw ephemeralOwner of a znode encodes its kind (Apache's EphemeralType). Clients see only session IDs in it.
 namespace zkr::backend {
 
 enum class node_kind : std::uint8_t { persistent, ephemeral, container, ttl };

@@ -7,7 +7,7 @@
 
 namespace zkr::backend {
 
-/// Lets maps with std::string keys be searched by the view that stands in a request.
+/// Lets a map with string keys be searched by string_view, without a copy.
 struct path_hash {
   using is_transparent = void;
   [[nodiscard]] std::size_t operator()(std::string_view text) const noexcept {

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
-// Paths as Apache's server takes them apart: by their last slash, whatever else they hold.
+// Path helpers that split at the last slash without validating the path, as Apache's server does.
 namespace zkr::backend {
 
 /// "/a/b" -> "/a"; "/a" -> "", which finds the root.
@@ -20,7 +20,7 @@ namespace zkr::backend {
   return path.find('\0') != std::string_view::npos;
 }
 
-/// Versions and counters wrap as Java's do.
+/// Versions and counters wrap around like Java's int.
 [[nodiscard]] constexpr std::int32_t next(std::int32_t value) noexcept {
   return static_cast<std::int32_t>(static_cast<std::uint32_t>(value) + 1U);
 }

@@ -20,8 +20,8 @@ std::string path_of(std::string_view limited, std::string_view name) {
   return path.append(limited).append(name);
 }
 
-// The longest prefix of the path, itself included, for which there are limits; "": none. Goes down from the top, so
-// that a path costs no more than the quotas on its way are deep.
+// Returns the longest prefix of the path (or the path itself) that has limits, or "". It searches from the root down,
+// so the cost is bounded by the depth of the quota tree and not by that of the path.
 std::string_view limited_prefix(const tree& nodes, std::string_view path) {
   const node* root = nodes.find(quota_root);
   if (root == nullptr || root->num_children == 0) return {};
@@ -39,7 +39,7 @@ std::string format_usage(std::int64_t count, std::int64_t bytes) {
   return fmt::format("count={},bytes={}", count, bytes);
 }
 
-// Counters come from clients' texts: they wrap as Java's do.
+// Clients can write any value into the counters, so the sum wraps around as in Java.
 std::int64_t sum(std::int64_t a, std::int64_t b) noexcept {
   return static_cast<std::int64_t>(static_cast<std::uint64_t>(a) + static_cast<std::uint64_t>(b));
 }
@@ -49,7 +49,7 @@ void write(node& usage, std::int64_t count, std::int64_t bytes) {
   usage.null_data = false;
 }
 
-// Of a node and all below it; by links, since trees may be deep.
+// Counts a znode and its descendants. It follows links instead of recursing, because trees may be deep.
 void recount(tree& nodes, std::string_view of, node& usage) {
   std::int64_t count = 0;
   std::int64_t bytes = 0;
@@ -77,7 +77,7 @@ quota_figures parse_quota(std::string_view text) noexcept {
     text = end == std::string_view::npos ? std::string_view() : text.substr(end + 1);
     const std::size_t equals = pair.find('=');
     if (equals == std::string_view::npos) continue;
-    // Apache's own texts have a stray '=' behind a value.
+    // Apache writes a stray '=' after some values.
     const std::string_view value = pair.substr(equals + 1, pair.find('=', equals + 1) - equals - 1);
     std::int64_t number = -1;
     if (!detail::parse_into(value, number)) continue;

@@ -10,7 +10,7 @@
 
 namespace zkr::backend {
 
-/// Times that were measured: how many, how long together, the shortest, the longest, the last.
+/// Summary statistics of measured durations.
 struct timing {
   std::uint64_t count = 0;
   duration sum{};
@@ -19,7 +19,7 @@ struct timing {
   duration last{};
 
   void add(duration took) { add(took, took, took, 1); }
-  /// Several at once, of which these are known.
+  /// Adds `times` measurements, given their minimum, average and maximum.
   void add(duration least, duration average, duration most, std::uint64_t times) {
     shortest = count == 0 ? least : std::min(shortest, least);
     longest = std::max(longest, most);
@@ -32,7 +32,7 @@ struct timing {
   [[nodiscard]] double average_ms() const { return count == 0 ? 0 : ms(sum) / static_cast<double>(count); }
 };
 
-/// How many times were at most so long.
+/// Counts durations in buckets with fixed upper bounds.
 class histogram {
  public:
   static constexpr std::array<std::chrono::microseconds, 14> bounds{
@@ -46,20 +46,21 @@ class histogram {
     const auto slot = std::lower_bound(bounds.begin(), bounds.end(), took) - bounds.begin();
     counts_[static_cast<std::size_t>(slot)] += times;
   }
-  /// Those above the bound before and up to bound `slot`; the last slot has what is above all bounds.
+  /// The count of durations above the previous bound and up to `bounds[slot]`. The last slot counts those
+  /// above all bounds.
   [[nodiscard]] std::uint64_t in_slot(std::size_t slot) const { return counts_.at(slot); }
 
  private:
   std::array<std::uint64_t, bounds.size() + 1> counts_{};
 };
 
-/// Requests of one connection whose replies have not left. They leave together, so that one look at the clock measures
-/// all of them: the first and the last exactly, the others by their average.
+/// The requests of one connection whose replies have not been sent. The replies are sent together, so one clock read
+/// measures them all: the first and the last exactly, and the others by their average.
 struct unanswered {
   std::uint32_t count = 0;
   time_point first;
   time_point last;
-  duration sum{};  ///< Of how much later than the first each came.
+  duration sum{};  ///< The sum of each request's arrival time after `first`.
 
   void add(time_point received, std::uint32_t times) {
     if (count == 0) first = received;

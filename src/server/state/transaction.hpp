@@ -11,13 +11,13 @@
 #include "zkrecipes/acl.hpp"
 #include "zkrecipes/errc.hpp"
 
-// What a write has become once it was checked: values only, nothing that depends on the state any more. Applying the
-// same transactions to the same tree gives the same tree; Apache's log holds exactly these records.
+// A transaction is a checked write. It holds only final values, which no longer depend on the state. Applying the same
+// transactions to the same tree gives the same result. Apache's log holds exactly these records.
 namespace zkr::backend {
 
 struct transaction_header {
   std::int64_t session = 0;
-  std::int32_t cxid = 0;  ///< The client's xid; 0 for what the server does by itself.
+  std::int32_t cxid = 0;  ///< The client's xid, or 0 if the server started the transaction.
   std::int64_t zxid = 0;
   std::int64_t time_ms = 0;
 };
@@ -26,26 +26,26 @@ struct transaction_header {
 
 struct create_record {
   wire::opcode type = wire::opcode::create;  ///< 1, 15, 19 or 21.
-  std::string path;                          ///< With its sequence number.
+  std::string path;                          ///< Includes the sequence number.
   wire::buffer data;
   acl_list acl;
   node_kind kind = node_kind::persistent;
   std::int64_t ttl_ms = 0;
-  std::int32_t parent_creations = -1;  ///< What the parent's counter becomes; -1: one more than it is.
+  std::int32_t parent_creations = -1;  ///< The parent's new creation count. -1 means to increment it.
 };
 struct remove_record {
   std::string_view path;
-  bool reaped = false;  ///< By the server itself: a container or a TTL node.
+  bool reaped = false;  ///< The server deleted a container or a TTL znode.
 };
 struct set_data_record {
   std::string_view path;
   wire::buffer data;
-  std::int32_t version = 0;  ///< The new one.
+  std::int32_t version = 0;  ///< The new version.
 };
 struct set_acl_record {
   std::string_view path;
   acl_list acl;
-  std::int32_t version = 0;  ///< The new one.
+  std::int32_t version = 0;  ///< The new ACL version.
 };
 struct check_record {
   std::string_view path;
@@ -55,15 +55,15 @@ struct create_session_record {
   std::int32_t timeout_ms = 0;
 };
 struct close_session_record {
-  std::vector<std::string> paths;  ///< The session's ephemeral nodes, in the order in which they go.
+  std::vector<std::string> paths;  ///< The session's ephemeral znodes, in order of deletion.
 };
-/// A request that failed: it has a zxid and changes nothing.
+/// A failed request, which has a zxid but changes nothing.
 struct error_record {
   errc code = errc::ok;
 };
 
 using operation_record = std::variant<create_record, remove_record, set_data_record, check_record, error_record>;
-/// Void as a whole where one of its records is an error.
+/// If one of the records is an error, the whole multi has no effect.
 struct multi_record {
   std::vector<operation_record> operations;
 };

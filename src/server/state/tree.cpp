@@ -34,7 +34,7 @@ stat_t client_stat(const node& of) noexcept {
   stat.ctime = of.ctime;
   stat.mtime = of.mtime;
   stat.version = of.version;
-  // Creations and deletions: the children that are gone were created once and deleted once. Wraps as Java's int does.
+  // cversion counts creations and deletions, and each former child had one of each. It wraps around like Java's int.
   stat.cversion = static_cast<std::int32_t>(2U * static_cast<std::uint32_t>(of.creations) -
                                             static_cast<std::uint32_t>(of.num_children));
   stat.aversion = of.aversion;
@@ -66,7 +66,7 @@ node* tree::parent_for(std::string_view path) noexcept {
   return parent == nullptr || parent->kind == node_kind::ephemeral ? nullptr : parent;
 }
 
-// Apache does not count them among the creations of their parents.
+// Apache does not count built-in znodes among their parents' creations.
 node& tree::add_builtin(std::string_view path, node* parent) { return insert(path, parent); }
 
 node& tree::insert(std::string_view path, node* parent) {

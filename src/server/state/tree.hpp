@@ -14,11 +14,11 @@
 
 namespace zkr::backend {
 
-/// A node as it is stored. What clients see is derived from it: `client_stat`.
+/// A znode as it is stored. `client_stat` derives the Stat that clients see.
 struct node {
   std::string_view path;  ///< Lives as long as the node.
   std::string data;
-  bool null_data = false;  ///< Written as null: read back as null, not as empty.
+  bool null_data = false;  ///< The data was written as null, and is read back as null instead of empty.
   node_kind kind = node_kind::persistent;
   std::int64_t czxid = 0;
   std::int64_t mzxid = 0;
@@ -32,7 +32,7 @@ struct node {
   std::int64_t owner = 0;  ///< See owner.hpp.
   acl_id acl = open_acl_id;
 
-  // Children form a list through their siblings, in order of creation: no set of names beside the map of paths.
+  // Children form a linked list in order of creation, so no set of names is needed besides the table of paths.
   node* parent = nullptr;
   node* first_child = nullptr;
   node* last_child = nullptr;
@@ -44,36 +44,37 @@ struct node {
 
 [[nodiscard]] stat_t client_stat(const node& of) noexcept;
 
-/// Nodes by creation, so that expiry and reaping go in a fixed order.
+/// Znodes ordered by czxid, so that expiry and reaping delete them in a deterministic order.
 using node_index = std::multimap<std::int64_t, node*>;
 
-/// The nodes: looked up by path, linked to their parents, with indexes of the kinds that end by themselves.
+/// All znodes. They are found by path and linked to their parents. Ephemeral, container and TTL znodes have indexes.
 class tree {
  public:
-  /// With the nodes that every server has: "/", "/zookeeper" and two below it.
+  /// Creates the built-in znodes "/", "/zookeeper", "/zookeeper/quota" and "/zookeeper/config".
   tree();
   tree(const tree&) = delete;
   tree& operator=(const tree&) = delete;
-  // What was moved from is good for nothing but its end.
+  // A moved-from tree may only be destroyed.
   tree(tree&&) = default;
   tree& operator=(tree&&) = default;
 
-  /// The node, or null. "" finds the root, as it does for Apache's readers.
+  /// Returns the znode, or null. As in Apache, "" finds the root.
   [[nodiscard]] const node* find(std::string_view path) const noexcept;
   [[nodiscard]] node* find(std::string_view path) noexcept;
   [[nodiscard]] const node& root() const noexcept { return *root_; }
-  /// The node below which a path can be added, or null: it is not there, or is ephemeral. Clients that ask for such a thing
-  /// are told so before; a damaged file may ask too.
+  /// Returns the parent for a new znode, or null if the parent is missing or ephemeral. Client requests are checked
+  /// earlier, but a damaged file can still contain such a path.
   [[nodiscard]] node* parent_for(std::string_view path) noexcept;
-  /// For what follows soon, see `node_table`.
+  /// For prefetching. See `node_table`.
   [[nodiscard]] const node_table& table() const noexcept { return nodes_; }
 
-  /// Adds a child whose path is free. The caller fills in everything but the links, `path`, `owner` and `kind`.
+  /// Adds a child at an unused path. The caller fills in everything except the links, `path`, `czxid`,
+  /// `owner` and `kind`.
   node& add(std::string_view path, node& parent, std::int64_t czxid, std::int64_t owner, node_kind kind);
-  /// Puts in a node as a snapshot has it; its links are made here. Nodes that every server has are overwritten.
-  /// @return the node, or null where it cannot have a parent (`parent_for`) or the path is taken.
+  /// Adds and links a znode from a snapshot. Built-in znodes are overwritten. Returns the znode, or null if it has no
+  /// valid parent (see `parent_for`) or the path is in use.
   node* restore(std::string_view path, node&& stored);
-  /// Takes out a node without children.
+  /// Removes a znode that has no children.
   void remove(node& leaf);
 
   [[nodiscard]] std::size_t size() const noexcept { return nodes_.size(); }
@@ -102,7 +103,7 @@ class tree {
   node_index ttl_nodes_;
 };
 
-/// Paths that cannot be removed.
+/// True for the built-in znodes, which cannot be deleted.
 [[nodiscard]] bool is_builtin(std::string_view path) noexcept;
 
 }  // namespace zkr::backend

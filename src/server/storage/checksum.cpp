@@ -24,7 +24,7 @@ std::uint64_t digest_with_path(const node& one, std::string_view path) {
   if (path.substr(0, 11) == "/zookeeper/") return 0;
   std::string numbers;
   wire::writer to(numbers);
-  // In another order than in a snapshot.
+  // The order of the fields differs from that in a snapshot.
   to.int64(one.czxid);
   to.int64(one.mzxid);
   to.int64(one.pzxid);
@@ -35,13 +35,13 @@ std::uint64_t digest_with_path(const node& one, std::string_view path) {
   to.int32(one.aversion);
   to.int64(one.owner);
   std::uint32_t sum = 0;
-  // zlib takes an empty view's null for "start anew".
+  // An empty view may have a null pointer, which makes zlib reset the checksum.
   if (!path.empty()) sum = crc32(path, sum);
   if (!one.data.empty()) sum = crc32(one.data, sum);
   return crc32(numbers, sum);
 }
 
-/// Replaces each other character of a UTF-8 string with a question mark, as Java does.
+/// Replaces each non-ASCII character of a UTF-8 string with a question mark, as Java does.
 std::string in_java_ascii(std::string_view path) {
   std::string ascii;
   for (const char one : path) {

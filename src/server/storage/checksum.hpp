@@ -7,10 +7,10 @@
 
 namespace zkr::backend {
 
-/// Adler-32, going on from `so_far`.
+/// Continues an Adler-32 checksum from `so_far`.
 [[nodiscard]] std::uint32_t adler32(std::string_view bytes, std::uint32_t so_far = 1) noexcept;
 
-/// What a node adds to Apache's digest of a tree: a CRC-32 over path, data and stored numbers; 0 below /zookeeper.
+/// A znode's share of Apache's tree digest: a CRC-32 of its path, data and stored Stat. It is 0 below /zookeeper.
 [[nodiscard]] std::uint64_t digest_of(const node& one);
 /// The sum over all nodes, modulo 2^64 (version 2 of the digest).
 [[nodiscard]] std::uint64_t digest_of(const tree& nodes);
@@ -19,8 +19,8 @@ namespace zkr::backend {
 [[nodiscard]] bool has_digest(const tree& nodes, std::uint64_t digest);
 inline constexpr std::int32_t digest_version = 2;
 
-/// Calls `visit` for every node, parents first, the last child before the others. (Then the nodes of an empty tree come
-/// in the order in which Apache writes them.)
+/// Calls `visit` for every znode, parents first and the last child first. With this order, the built-in znodes are
+/// visited in the order in which Apache writes them.
 template <typename Visitor>
 void walk(const tree& nodes, Visitor visit) {
   const node* at = &nodes.root();

@@ -12,7 +12,7 @@ namespace zkr::backend {
 
 namespace {
 
-// Not "log." and "snapshot." in front: Apache would take such a file for a log or a snapshot.
+// The name must not begin with "log." or "snapshot.", or Apache would take the file for a log or a snapshot.
 constexpr std::string_view temporary_prefix = "zkrecipes-new.";
 constexpr std::string_view lock_name = "zkrecipes-lock";
 
@@ -20,7 +20,7 @@ std::string name_of(std::string_view kind, std::int64_t zxid) {
   return fmt::format("{}.{:x}", kind, static_cast<std::uint64_t>(zxid));
 }
 
-// "log.1f", "snapshot.1f.gz": what stands behind the number does not matter, as it does not for Apache.
+// Parses names such as "log.1f" and "snapshot.1f.gz". As in Apache, a suffix after the number is ignored.
 std::optional<std::int64_t> zxid_in(std::string_view name, std::string_view kind) {
   if (name.substr(0, kind.size()) != kind || name.substr(kind.size(), 1) != ".") return std::nullopt;
   std::string_view digits = name.substr(kind.size() + 1);

@@ -10,22 +10,20 @@
 
 namespace zkr::backend {
 
-/// A file of a data folder, by name.
+/// A log or snapshot file, as its name identifies it.
 struct data_file {
-  std::int64_t zxid = 0;  ///< A log's first, a snapshot's last.
+  std::int64_t zxid = 0;  ///< The first zxid of a log, or the last zxid of a snapshot.
   std::string path;
 };
 
-/// Where a server's data stands: the folders "version-2" below the two that were named, which may be the same.
+/// A server's files: the "version-2" directories in the data directory and the log directory, which may be the same.
 class data_folder {
  public:
-  /// Makes the folders where they are not there.
-  /// @param log_dir  empty: the same as `data_dir`.
+  /// Creates the directories if they are missing. An empty `log_dir` means `data_dir`.
   static result<data_folder> open(file_system& files, const std::string& data_dir, const std::string& log_dir);
-  /// The same, where a missing folder is one that was not mounted.
-  /// @par Errors  io_error: it is missing.
+  /// Like `open`, but fails with io_error if a directory is missing, because its disk may not be mounted.
   static result<data_folder> open_existing(file_system& files, const std::string& data_dir, const std::string& log_dir);
-  /// The same, of folders that are there or not: nothing is made.
+  /// Like `open`, but neither creates the directories nor requires them to exist.
   static data_folder at(file_system& files, const std::string& data_dir, const std::string& log_dir);
 
   [[nodiscard]] file_system& files() const noexcept { return *files_; }
@@ -33,7 +31,7 @@ class data_folder {
   [[nodiscard]] const std::string& logs() const noexcept { return logs_; }
   [[nodiscard]] std::string snapshot_path(std::int64_t zxid) const;
   [[nodiscard]] std::string log_path(std::int64_t zxid) const;
-  /// Of the file that a server locks, of ours at least.
+  /// The lock file. Apache ZooKeeper does not use it.
   [[nodiscard]] std::string lock_path() const;
 
   /// The log marker is an empty file beside the snapshots. It says that a log reaches the newest snapshot, so that a
@@ -45,22 +43,23 @@ class data_folder {
   void write_log_marker() const;
   result<void> remove_log_marker() const;
 
-  /// By zxid, the smallest first. Files whose names say no zxid are not ours to look at.
-  /// @par Errors  io_error: a kind of file stands in the other kind's folder.
+  /// These list the files in ascending order of zxid, and ignore names without a zxid. They fail with io_error if a log
+  /// is in the snapshot directory or a snapshot is in the log directory.
   result<std::vector<data_file>> list_snapshots() const;
   result<std::vector<data_file>> list_logs() const;
 
-  /// Keeps other servers out, of ours at least: Apache's take no lock.
+  /// Locks out other bundled servers. Apache ZooKeeper takes no lock.
   result<std::vector<std::unique_ptr<folder_lock>>> lock() const;
-  /// A name for what is taken out of service: next to `path`, says so, is free, and looks like neither log nor snapshot.
+  /// Returns an unused name in the same directory for a file that is set aside. The prefix says why, and keeps the file
+  /// from being taken for a log or a snapshot.
   result<std::string> name_aside(const std::string& path, std::string_view prefix = "zkrecipes-torn.") const;
-  /// Removes what a server that ended in the middle of a snapshot or a new log left.
+  /// Deletes the temporary files of a server that died while it was creating a snapshot or a log.
   result<void> remove_leftovers() const;
   /// Whether the disk of snapshots() or logs() is too full for a file of this size.
   [[nodiscard]] bool lacks_space(const std::string& directory, std::uint64_t bytes) const;
 
-  /// Makes a file that is there completely or not at all: `fill` writes into another name, which is renamed once it is on
-  /// the disk. What had the name is gone.
+  /// Creates a file atomically. `fill` writes to a temporary file, which is synced and then renamed. An existing file
+  /// at `path` is replaced.
   template <typename Fill>
   result<std::unique_ptr<file>> make(const std::string& directory, const std::string& path, Fill fill) const {
     auto made = begin(path);

@@ -11,19 +11,18 @@
 
 namespace zkr::backend {
 
-/// An open file. Every failure is final: after a write or sync that failed nobody knows what is on the disk, so it is
-/// never tried again.
+/// An open file. Every failure is final. After a failed write or sync, the contents on disk are unknown, so the
+/// operation is never retried.
 class file {
  public:
   /// Closes, without syncing.
   virtual ~file() = default;
 
-  /// Writes all of it at `offset`; the file grows as needed.
-  /// @par Errors  io_error, with the system's words.
+  /// Writes all bytes at `offset`, growing the file as needed. Fails with io_error and the system's message.
   virtual result<void> write(std::uint64_t offset, std::string_view bytes) = 0;
   /// Returns once the contents (and the size) are on the disk: fdatasync.
   virtual result<void> sync() = 0;
-  /// Up to `size` bytes; fewer at the end of the file.
+  /// Reads `size` bytes, or fewer at the end of the file.
   virtual result<std::string> read(std::uint64_t offset, std::size_t size) = 0;
   virtual result<std::uint64_t> size() = 0;
   virtual result<void> truncate(std::uint64_t size) = 0;
@@ -35,12 +34,12 @@ class file {
 };
 
 enum class open_mode {
-  read,    ///< Must exist.
-  write,   ///< Must exist; contents stay.
-  create,  ///< Must not exist.
+  read,    ///< The file must exist.
+  write,   ///< The file must exist, and keeps its contents.
+  create,  ///< The file must not exist.
 };
 
-/// Held: nobody else has the folder. Ends with the object, or with the process however it ends.
+/// An exclusive lock on a directory. It is released when the object is destroyed or the process ends in any way.
 class folder_lock {
  public:
   virtual ~folder_lock() = default;
@@ -54,15 +53,16 @@ class folder_lock {
   folder_lock& operator=(const folder_lock&) = default;
 };
 
-/// What storage does with the disk, so that tests can do it with memory, and cut the power at any point.
+/// The file operations of the storage layer. Tests substitute a file system in memory, and cut the power at any point.
 ///
-/// That a name exists, changed or went is on the disk only after `sync_directory`; the contents only after `file::sync`.
+/// Creating, renaming or deleting a file is durable only after `sync_directory`, and its contents
+/// only after `file::sync`.
 class file_system {
  public:
   virtual ~file_system() = default;
 
   virtual result<std::unique_ptr<file>> open(const std::string& path, open_mode mode) = 0;
-  /// Replaces `to` where it exists.
+  /// Replaces `to` if it exists.
   virtual result<void> rename(const std::string& from, const std::string& to) = 0;
   virtual result<void> remove(const std::string& path) = 0;
   /// Creates the directory, closed to other users, and its parents. It does not change a directory that exists.
@@ -72,10 +72,10 @@ class file_system {
   virtual result<std::vector<std::string>> list(const std::string& directory) = 0;
   /// Returns the size of the file that has this name now, 0 if there is none, or nothing if that cannot be determined.
   virtual std::optional<std::uint64_t> current_size(const std::string& /*path*/) { return std::nullopt; }
-  /// Whether the disk or a quota has no space for a new file of this size. `path` is an unused name, and stays so.
+  /// Whether the disk or a quota has no space for a new file of this size. `path` must be unused, and is left unused.
   virtual bool lacks_space(const std::string& /*path*/, std::uint64_t /*bytes*/) { return false; }
-  /// Takes the file at `path`, which is made where it is not there, as the lock of its folder. Does not wait.
-  /// @par Errors  io_error: somebody has it.
+  /// Locks the directory through the file at `path`, which is created if necessary. It does not wait, but fails with
+  /// io_error if the lock is taken.
   virtual result<std::unique_ptr<folder_lock>> lock(const std::string& path) = 0;
 
  protected:
@@ -84,7 +84,6 @@ class file_system {
   file_system& operator=(const file_system&) = default;
 };
 
-/// The real one.
 [[nodiscard]] std::unique_ptr<file_system> make_posix_file_system();
 
 }  // namespace zkr::backend

@@ -76,7 +76,7 @@ result<void> read(file& opened, file_report& log, place where, visitor& visit) {
 
 result<std::vector<file_report>> visit_log(const data_folder& folder, visitor visit,
                                            const writer_probe& may_be_written) {
-  // A server purges the oldest logs, and an open file survives that.
+  // Open the logs in advance. A running server purges the oldest logs, but an open file stays readable.
   constexpr std::size_t most_open_logs = 200;
   const auto files = folder.list_logs();
   if (!files) return files.error();
@@ -84,7 +84,7 @@ result<std::vector<file_report>> visit_log(const data_folder& folder, visitor vi
   std::vector<std::unique_ptr<file>> held;
   for (const data_file& one : *files) {
     logs.emplace_back().file = one;
-    // What is wrong with the file itself comes up when it is read.
+    // Other errors are reported when the file is read.
     auto opened = open(folder, logs.back());
     const bool is_open = opened.has_value();
     held.push_back(is_open && logs.size() <= most_open_logs ? *std::move(opened) : nullptr);
@@ -93,7 +93,7 @@ result<std::vector<file_report>> visit_log(const data_folder& folder, visitor vi
       held.clear();
     }
   }
-  // A start removes last logs without a header; the one before them is the last then.
+  // A starting server sets aside trailing logs without a header, so the log before them counts as the last.
   auto last = logs.size();
   while (last > 1 && logs[last - 1].bytes < log_header_bytes) --last;
   for (std::size_t i = 0; i < logs.size(); ++i) {

@@ -39,12 +39,12 @@ result<void> log_reader::start() {
   const auto head = view(0, log_header_bytes);
   if (!head) return head.error();
   if (head->size() < log_header_bytes) return damage(path_, head->size(), "the file ends inside its header");
-  // Apache looks at the magic number alone.
+  // Apache checks only the magic number.
   if (head->substr(0, 4) != log_header().substr(0, 4)) return damage(path_, 0, "this is not a transaction log");
   return {};
 }
 
-// A part of the file, shorter at its end; kept in pieces of a megabyte.
+// Returns a range of the file, truncated at the file's end. The file is read and cached a megabyte at a time.
 result<std::string_view> log_reader::view(std::uint64_t offset, std::size_t size) {
   const bool held = offset >= window_at_ && offset + size <= window_at_ + window_.size();
   if (!held) {
@@ -66,7 +66,7 @@ result<std::optional<std::string_view>> log_reader::next() {
   if (head.length == 0 || head.length > largest_entry_bytes) return over;
   const std::uint64_t end = offset_ + entry_head_bytes + head.length;
   if (head.length > window_bytes) {
-    // Room is made for what the file has, not for what a damaged length claims.
+    // Check the file size first, so that a damaged length cannot cause a huge allocation.
     const auto size = from_.size();
     if (!size) return size.error();
     if (end >= *size) return over;

@@ -8,49 +8,52 @@
 #include "server/storage/file.hpp"
 #include "server/storage/log_tail.hpp"
 
-// One file of Apache's transaction log: a header, then entries of checksum, length, payload and an end byte.
+// One file of Apache's transaction log is a header followed by entries. An entry consists of a checksum, a length, the
+// payload and an end byte.
 namespace zkr::backend {
 
 inline constexpr std::size_t log_header_bytes = 16;
 [[nodiscard]] std::string_view log_header() noexcept;
-/// Wraps what stands at the end of `to` from `start` on: a gap of `entry_head_bytes`, then the payload.
+/// `finish_entry` completes the entry at offset `start` of `to`. The caller has appended `entry_head_bytes` of space
+/// and then the payload.
 inline constexpr std::size_t entry_head_bytes = 12;
 inline constexpr char entry_end_byte = 'B';
 void finish_entry(std::string& to, std::size_t start);
 
 struct entry_head {
-  std::uint64_t checksum = 0;  ///< Of the payload, 32 bits.
-  std::uint32_t length = 0;    ///< Of the payload.
+  std::uint64_t checksum = 0;  ///< The payload's 32-bit checksum.
+  std::uint32_t length = 0;    ///< The payload's size.
 };
-/// @param bytes  at least `entry_head_bytes`.
+/// `bytes` must hold at least `entry_head_bytes`.
 [[nodiscard]] entry_head read_entry_head(std::string_view bytes) noexcept;
-/// A length is a signed number. How long an entry may be is nobody's choice once it is written.
+/// The length field is a signed integer. Readers impose no smaller limit, because every written entry must be readable.
 inline constexpr std::uint32_t largest_entry_bytes = 0x7FFF'FFFF;
 
-/// Whether transactions are missing between two that follow each other. Only a new epoch of an ensemble skips zxids.
+/// Whether transactions are missing between two consecutive entries. Only a new epoch of an ensemble skips zxids.
 [[nodiscard]] constexpr bool leaves_gap(std::int64_t before, std::int64_t next) noexcept {
   return next > before && next - 1 != before && next >> 32U == before >> 32U;
 }
 
-/// The first zxid of an epoch stands for no transaction, but a snapshot can have it as its name.
+/// The first zxid of an epoch belongs to no transaction, but a snapshot can be named after it.
 [[nodiscard]] constexpr bool starts_epoch(std::int64_t zxid) noexcept { return static_cast<std::uint32_t>(zxid) == 0; }
 
-/// An error about what a file holds: names it and the place.
+/// Returns an error for damaged content, with the file's path and the offset.
 [[nodiscard]] error damage(const std::string& path, std::uint64_t offset, const std::string& what);
 
-/// Reads one file from its beginning to the end of its entries.
+/// Reads the entries of one log file in order.
 class log_reader {
  public:
-  /// @param path  for messages.
+  /// `path` is used only in messages.
   log_reader(file& from, std::string path) : from_(from), path_(std::move(path)) {}
 
-  /// @par Errors  io_error: it cannot be read, is shorter than a header, or has another one.
+  /// Checks the header. Fails with io_error if the file cannot be read, or its header is incomplete or wrong.
   result<void> start();
-  /// The payload of the next entry, valid until the next call; nothing at the end, which `tail` explains then.
+  /// Returns the next payload, which is valid until the next call. Returns nothing after the last readable entry, and
+  /// `tail` then tells why.
   result<std::optional<std::string_view>> next();
-  /// Where the entry that `next` gave begins, or where the entries end.
+  /// The offset of the entry that `next` returned, or of the end of the entries.
   [[nodiscard]] std::uint64_t offset() const noexcept { return offset_; }
-  /// At the end: what stands there.
+  /// Classifies the bytes after the last readable entry.
   result<log_tail> tail();
 
  private:

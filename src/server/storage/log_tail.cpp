@@ -12,7 +12,7 @@ namespace zkr::backend {
 
 namespace {
 
-constexpr std::size_t sector_bytes = 512;  // what a disk writes whole, at least
+constexpr std::size_t sector_bytes = 512;  // the smallest unit that a disk writes atomically
 constexpr std::size_t payload_header_bytes = 32;
 constexpr std::uint32_t adler_modulus = 65521;
 
@@ -27,7 +27,7 @@ struct adler_sums {
   }
 };
 
-/// Checksums of any part of some bytes, in constant time each.
+/// Computes the Adler-32 checksum of any range of a buffer in constant time.
 class partial_checksums {
  public:
   explicit partial_checksums(std::string_view bytes) : bytes_(bytes) {
@@ -63,7 +63,7 @@ class partial_checksums {
   std::vector<adler_sums> marks_;
 };
 
-/// Whether a whole entry stands anywhere: the length of the one before may be what is damaged.
+/// Searches every offset for a complete entry, because the damage may be in the previous entry's length field.
 bool has_entry(std::string_view bytes) {
   std::optional<partial_checksums> sums;
   for (std::size_t at = 0; at + entry_head_bytes < bytes.size(); ++at) {
@@ -71,21 +71,21 @@ bool has_entry(std::string_view bytes) {
     if (head.checksum == 0 || head.checksum >> 32U != 0 || head.length < payload_header_bytes) continue;
     const std::size_t start = at + entry_head_bytes;
     if (start + head.length >= bytes.size() || bytes[start + head.length] != entry_end_byte) continue;
-    // Almost nothing gets here, unless it was made to: then its bytes must not be added up for each anew.
+    // Only crafted data gets here often. The prefix sums keep such data from making the search quadratic.
     if (!sums) sums.emplace(bytes);
     if (sums->of(start, head.length) == head.checksum) return true;
   }
   return false;
 }
 
-/// What could be the beginning of an entry, up to the last byte that is not zero.
+/// The bytes after the last readable entry, up to the last nonzero byte. They may be the start of an entry.
 class remainder {
  public:
-  /// @param offset  where it stands in the file. @param left  from there to the file's end.
+  /// `offset` is the position of `bytes` in the file, and `left` is the distance from there to the end of the file.
   remainder(std::string_view bytes, std::uint64_t offset, std::uint64_t left)
       : bytes_(bytes), offset_(offset), left_(left) {}
 
-  /// Why no crash leaves this; nothing where one can. In doubt, none can.
+  /// Returns why a crash cannot have left these bytes, or "" if it can. Doubtful cases count as damage.
   [[nodiscard]] std::string_view problem() const {
     std::string first(bytes_.substr(0, entry_head_bytes));
     first.resize(entry_head_bytes);
@@ -125,8 +125,8 @@ class remainder {
     return false;
   }
 
-  /// Whether the checksum can be that of a payload which had other bytes where zeros stand before the end of a sector.
-  /// Most payloads have a few such zeros by nature. What is missing in the sums tells how much is missing, and where.
+  /// Whether the checksum mismatch can come from unwritten bytes, which appear as zeros at the end of a sector. Most
+  /// intact payloads also have a few such zeros. The differences in the two sums show how much is missing, and where.
   [[nodiscard]] bool is_explained_by_holes(std::string_view payload, std::uint32_t wanted) const {
     std::uint64_t zeros = 0;
     std::size_t first = payload.size();
@@ -146,7 +146,7 @@ class remainder {
     const std::uint64_t plain = ((wanted & 0xFFFFU) + adler_modulus - (found & 0xFFFFU)) % adler_modulus;
     const std::uint64_t weighted = ((wanted >> 16U) + adler_modulus - (found >> 16U)) % adler_modulus;
     if (plain == 0 || plain > most) return false;
-    // A byte counts in the second sum once for itself and once for each behind it.
+    // A byte counts in the second sum once for itself and once for each later byte.
     const std::uint64_t least = plain * (payload.size() - last) % adler_modulus;
     return (weighted + adler_modulus - least) % adler_modulus <= plain * (last - first);
   }
@@ -156,7 +156,7 @@ class remainder {
   std::uint64_t left_;
 };
 
-/// The end of what is not zero, or `offset`.
+/// Returns the offset after the last nonzero byte, or `offset` if there is none.
 result<std::uint64_t> end_of_data(file& of, std::uint64_t offset, std::uint64_t size) {
   constexpr std::size_t most = std::size_t{1} << 20U;
   while (size > offset) {
@@ -179,7 +179,7 @@ result<log_tail> examine_tail(file& of, std::uint64_t offset) {
   if (!end) return end.error();
   const auto used = static_cast<std::size_t>(*end - offset);
   if (used == 0) return log_tail{log_tail::kind::clean, "", offset};
-  // Where many entries follow, the first piece shows it. Otherwise this is one entry, which has any size.
+  // If more entries follow, the first piece usually shows one. Otherwise the rest may be a single entry of any size.
   constexpr std::size_t first_piece = std::size_t{4} << 20U;
   for (std::size_t look = std::min(first_piece, used);; look = used) {
     const auto bytes = of.read(offset, look);

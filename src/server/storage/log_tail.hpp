@@ -7,24 +7,24 @@
 
 namespace zkr::backend {
 
-/// What stands behind the last entry of a log that can be read.
+/// What follows the last readable entry of a log.
 struct log_tail {
   enum class kind {
     clean,    ///< Nothing, or zeros.
-    torn,     ///< An entry as a crash can leave it: the server, its machine or the power ended while it was written.
+    torn,     ///< A partial entry, as a crash or a power loss during the write can leave it.
     growing,  ///< An entry that a running server has completed since it was read. Only `log_reader` reports it.
-    damaged,  ///< Anything else. It may be, or hide, a transaction that a client was told of.
+    damaged,  ///< Anything else. It may be, or hide, an acknowledged transaction.
   };
   kind is = kind::clean;
-  std::string problem;    ///< Unless clean.
-  std::uint64_t end = 0;  ///< Of what is not zero.
+  std::string problem;    ///< Empty if the tail is clean.
+  std::uint64_t end = 0;  ///< The offset after the last nonzero byte.
 };
 
-/// Looks at `of` from `offset` on, where the entries seem to end.
+/// Classifies the bytes of the file from `offset`, where the readable entries end.
 ///
-/// A crash leaves the file short; or, of each sector, what was written first, and zeros behind it: both servers write
-/// from the front to the back, Apache's into room that it filled with zeros. Nothing else changes bytes, so everything
-/// else is damage, and so is whatever stands before a whole entry.
+/// A crash leaves the file too short, or leaves sectors with their first part written and zeros after it. That is
+/// because both servers write from front to back, and Apache writes into space that it has filled with zeros. A crash
+/// changes no other bytes, so anything else is damage. So is an unreadable entry that is followed by a complete one.
 result<log_tail> examine_tail(file& of, std::uint64_t offset);
 
 }  // namespace zkr::backend

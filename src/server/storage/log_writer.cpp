@@ -5,11 +5,11 @@
 
 namespace zkr::backend {
 
-// No room is taken in advance: a file that grows as it is written ends, when the power goes, in a short entry, which
-// Apache reads over. In one with room the entry may be there in parts, with a checksum that Apache refuses.
+// The file is not preallocated. After a power loss, a growing file ends in a short entry, which Apache tolerates. A
+// preallocated file can hold a partly written entry, whose checksum Apache rejects.
 result<void> log_writer::append(std::string_view entries, std::int64_t first) {
   if (file_ == nullptr) {
-    // A file of this name holds nothing that was read when the server started.
+    // An existing file of this name can be replaced, because the server read no transaction from it at startup.
     path_ = to_.log_path(first);
     auto made = to_.make(to_.logs(), path_, [](file& fresh) { return fresh.write(0, log_header()); });
     if (!made) return std::move(made).error();

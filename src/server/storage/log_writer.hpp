@@ -9,16 +9,15 @@
 
 namespace zkr::backend {
 
-/// Appends to the transaction log. Each run begins a file of its own, and so does each `roll`; a file is named after its
-/// first transaction and made when that one is written.
+/// Appends to the transaction log. Each run of the server starts a new file, and so does each `roll`. A file is named
+/// after its first transaction, and is created when that transaction is written.
 ///
-/// After an error this object must not be used any more: nobody knows what is on the disk.
+/// Do not use this object after an error, because the contents on disk are then unknown.
 class log_writer {
  public:
   explicit log_writer(data_folder to) : to_(std::move(to)) {}
 
-  /// Writes whole entries; returns when they are on the disk.
-  /// @param first  zxid of the first of them.
+  /// Writes whole entries, and returns when they are on disk. `first` is the zxid of the first entry.
   result<void> append(std::string_view entries, std::int64_t first);
   /// The next entries go into a new file.
   void roll() noexcept { file_.reset(); }
@@ -26,7 +25,7 @@ class log_writer {
   [[nodiscard]] bool is_open() const noexcept { return file_ != nullptr; }
   /// Whether `append` has failed because another program has changed the file.
   [[nodiscard]] bool was_changed() const noexcept { return was_changed_; }
-  /// How long the disk took for the last of them.
+  /// The duration of the last sync.
   [[nodiscard]] duration last_sync() const noexcept { return last_sync_; }
   /// The file of the last entries, and its size.
   [[nodiscard]] const std::string& path() const noexcept { return path_; }

@@ -8,8 +8,8 @@
 
 namespace zkr::backend {
 
-/// A disk in memory that forgets on demand. It keeps what was written beside what was synced, contents and names apart:
-/// `lose_power` leaves what a real disk may be left with in the worst case, only what was synced.
+/// An in-memory file system that simulates power loss. It tracks written and synced state separately, for both contents
+/// and names. `lose_power` keeps only the synced state, which is the worst case for a real disk.
 class memory_file_system final : public file_system {
  public:
   result<std::unique_ptr<file>> open(const std::string& path, open_mode mode) override;
@@ -20,19 +20,18 @@ class memory_file_system final : public file_system {
   result<std::vector<std::string>> list(const std::string& directory) override;
   result<std::unique_ptr<folder_lock>> lock(const std::string& path) override;
 
-  /// Drops everything that was not synced. Files that are open stay usable, as those of a process that died do not.
-  /// Locks are gone.
+  /// Drops everything that was not synced, and releases all locks. Unlike after a real crash, open files stay usable.
   void lose_power();
-  /// A number below its argument.
+  /// Returns a random number below its argument.
   using chance = std::function<std::size_t(std::size_t)>;
-  /// The same, but some of what was not synced has come to the disk by itself: of each name's change all or nothing, of
-  /// what was appended to a file a part, then zeros for a part of the rest.
+  /// Like `lose_power()`, but some unsynced changes survive. Each change of a name survives entirely or not at all. Of
+  /// the bytes appended to a file, a prefix survives, and zeros replace a part of the rest.
   void lose_power(const chance& pick);
   enum class failing {
-    for_good,  ///< All calls after it fail too.
-    once,      ///< Those after it succeed, as on a disk that was full; a write that fails has written a half.
+    for_good,  ///< All later calls fail too.
+    once,      ///< Later calls succeed, as on a disk that was briefly full. A failed write writes half of its bytes.
   };
-  /// Makes the `count`-th call from now fail, of this object or of its files.
+  /// Makes the `count`-th call from now fail. Calls on this object and on its files both count.
   void fail_after(std::size_t count, failing how = failing::for_good) noexcept {
     calls_left_ = count;
     how_ = how;

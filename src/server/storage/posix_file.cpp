@@ -27,7 +27,7 @@ error failure(std::string_view operation, const std::string& path) {
 using detail::descriptor;
 using detail::local_descriptor;
 
-// A file has not vanished if the program has changed its working directory.
+// Relative paths are checked against this descriptor, so that a later chdir does not make a file appear deleted.
 descriptor open_working_directory() { return descriptor(::open(".", O_PATH | O_CLOEXEC)); }
 
 class posix_file final : public file {
@@ -45,7 +45,7 @@ class posix_file final : public file {
     return {};
   }
 
-  // Not repeated on any error: the kernel may have dropped the pages that it could not write.
+  // Never retried after an error, because the kernel may have dropped the pages that it could not write.
   result<void> sync() override {
     if (::fdatasync(open_.get()) != 0) return failure("sync", path_);
     return {};
@@ -156,7 +156,7 @@ class posix_file_system final : public file_system {
     return errno == ENOENT ? std::optional<std::uint64_t>(0) : std::nullopt;
   }
 
-  // statvfs knows neither of quotas, nor whether this process may use the reserved blocks.
+  // Try an allocation, because statvfs ignores quotas and cannot tell whether this process may use the reserved blocks.
   bool lacks_space(const std::string& path, std::uint64_t bytes) override {
     const descriptor probe(::open(path.c_str(), flags_of(open_mode::create), 0600));
     const int failed = probe ? ::posix_fallocate(probe.get(), 0, static_cast<off_t>(bytes)) : errno;

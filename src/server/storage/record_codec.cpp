@@ -67,7 +67,7 @@ void write(wire::writer& to, const multi_record& record) {
     std::visit(
         [&](const auto& one) {
           to.int32(static_cast<std::int32_t>(type_of(one)));
-          const std::size_t start = to.begin_frame();  // the length of a buffer is that of a frame
+          const std::size_t start = to.begin_frame();  // a buffer has the same length prefix as a frame
           write(to, one);
           to.end_frame(start);
         },
@@ -88,7 +88,7 @@ create_record read_create(wire::reader& from, opcode type) {
     case opcode::create_ttl: record.kind = node_kind::ttl; break;
     default: record.kind = from.boolean() ? node_kind::ephemeral : node_kind::persistent; break;
   }
-  // The first form of this record ended here.
+  // The oldest version of this record ends here.
   record.parent_creations = type == opcode::create && from.remaining() == 0 ? -1 : from.int32();
   if (type == opcode::create_ttl) record.ttl_ms = from.int64() & largest_ttl_ms;
   return record;
@@ -145,7 +145,7 @@ std::optional<transaction_record> read_record(wire::reader& from, opcode type) {
     case opcode::create_session: return create_session_record{from.int32()};
     case opcode::close_session: {
       close_session_record record;
-      // Before 3.6 there was none: whatever the session owns goes.
+      // Before 3.6 the record had no paths. All ephemeral znodes of the session are deleted anyway.
       if (from.remaining() == 0) return record;
       for (std::int32_t left = from.count(); left > 0 && from.ok(); --left) record.paths.emplace_back(from.string());
       return record;
@@ -203,7 +203,7 @@ std::optional<decoded_payload> decode_payload(std::string_view payload) {
   std::optional<transaction_record> record = read_record(from, type);
   if (!record || !from.ok()) return std::nullopt;
   decoded.what.record = *std::move(record);
-  // What is shorter than a digest is none.
+  // A shorter remainder is not a digest.
   if (from.remaining() >= 12 && from.int32() == digest_version) {
     decoded.digest = static_cast<std::uint64_t>(from.int64());
   }

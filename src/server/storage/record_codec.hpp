@@ -8,11 +8,12 @@
 
 #include "server/state/transaction.hpp"
 
-// Transactions <-> the payloads of Apache's log: header, record, and a digest of the tree that may be left out.
+// Converts between transactions and the payloads of Apache's log. A payload is a header, a record and an optional
+// digest of the tree.
 namespace zkr::backend {
 
-/// Longest payload, string and buffer that Apache reads unless its jute.maxbuffer is raised (twice that). No longer ones
-/// are written; those that are there are read.
+/// The longest payload, string or buffer that Apache reads by default (twice its jute.maxbuffer). This server writes no
+/// longer ones, but reads them.
 inline constexpr std::size_t largest_payload_bytes = 2'097'150;
 
 void append_payload(std::string& to, const transaction& what, std::optional<std::uint64_t> digest = std::nullopt);
@@ -22,8 +23,8 @@ struct decoded_payload {
   std::optional<std::uint64_t> digest;
 };
 
-/// The views of the result point into `payload`. Nothing where it is not a whole record of a type that we know. A check
-/// outside of a multi, which 3.8 writes and cannot read again, becomes a record that changes nothing.
+/// Returns nothing unless `payload` is a complete record of a known type. The views in the result point into `payload`.
+/// A check outside a multi, which Apache 3.8 writes but cannot read back, becomes a record that changes nothing.
 [[nodiscard]] std::optional<decoded_payload> decode_payload(std::string_view payload);
 
 }  // namespace zkr::backend

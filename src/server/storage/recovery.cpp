@@ -126,7 +126,8 @@ class loader {
                     report_.snapshot_zxid, *recorded_));
   }
 
-  // All that begin behind the snapshot, and the one before them, in which the first of those may stand.
+  // Replays the logs that begin after the snapshot, and the log before them, which may hold the
+  // first later transaction.
   result<void> replay(std::vector<data_file> logs) {
     const auto behind = std::find_if(logs.begin(), logs.end(),
                                      [this](const data_file& one) { return one.zxid > report_.snapshot_zxid; });
@@ -139,7 +140,7 @@ class loader {
     return {};
   }
 
-  // What stands behind may be damaged, and is of no interest.
+  // Whether an exact load has reached its target. Later entries are irrelevant, even if they are damaged.
   bool is_there() const noexcept { return options_.exactly && into_.last_zxid() == options_.up_to; }
   bool may_be_written() const { return options_.may_be_written && options_.may_be_written(); }
   bool repairs() const noexcept { return options_.at_ends == load_options::ends::repair; }
@@ -181,7 +182,7 @@ class loader {
     }
     no_watchers nobody;
     into_.apply(decoded->what, nobody);
-    // Requests that failed have none, and change nothing.
+    // A failed request has no digest and changes nothing, so the previous digest stays valid.
     const bool changes = !std::holds_alternative<error_record>(decoded->what.record);
     if (decoded->digest || changes) report_.digest = decoded->digest;
     ++report_.transactions;
@@ -200,7 +201,8 @@ class loader {
     if (tail->is == log_tail::kind::damaged) {
       return damage(log.path, entries.offset(), tail->problem + (last ? way_on() : ""));
     }
-    // Apache leaves a torn entry at the end of a file and goes on in the next: nothing is missing if that one fits on.
+    // Apache leaves a torn entry at the end of a log and starts a new log. Nothing is lost if that log continues
+    // without a gap.
     if (!last || may_be_written()) return {};
     if (!reads_over(last)) return damage(log.path, entries.offset(), tail->problem);
     const auto aside = from_.name_aside(fmt::format("{}.from-byte-{}", log.path, entries.offset()));
@@ -227,7 +229,8 @@ class loader {
         into_.last_zxid());
   }
 
-  // The copy is on the disk before anything goes. The zeros behind `end` are not worth one.
+  // Moves the torn end to another file. The copy is on disk before the log is truncated. The zeros after `end`
+  // are not copied.
   result<void> move_end(file& log, std::uint64_t offset, std::uint64_t end, const std::string& to) {
     const auto copy = from_.make(from_.logs(), to, [&](file& fresh) -> result<void> {
       constexpr std::uint64_t most = std::uint64_t{1} << 20U;
@@ -243,7 +246,8 @@ class loader {
     return log.sync();
   }
 
-  // At the end of the list: a server lost its power while it made these files, and nothing was ever in them.
+  // Sets aside trailing logs with an incomplete header. A server lost power while it created them, so they never
+  // held a transaction.
   result<void> set_headless_aside(std::vector<data_file>& logs) {
     while (!logs.empty() && reads_over(true)) {
       const std::string& path = logs.back().path;
@@ -273,7 +277,7 @@ class loader {
   load_options options_;
   recovered report_;
   std::optional<data_file> skipped_;      // The newest snapshot that could not be loaded.
-  std::optional<std::int64_t> recorded_;  // By the loaded snapshot; see snapshot_age.
+  std::optional<std::int64_t> recorded_;  // The zxid that the loaded snapshot records. See snapshot_age.
   std::int64_t reached_by_others_ = 0;    // The last transaction of the logs and of the older snapshots.
   bool lacks_logged_ = false;             // A logged transaction is later than the snapshot, but earlier than its name.
 };

@@ -13,21 +13,22 @@
 
 namespace zkr::backend {
 
-/// What was found in a folder, and done to it.
+/// What loading found in a data directory, and what it repaired.
 struct recovered {
-  bool fresh = false;    ///< There was nothing.
+  bool fresh = false;    ///< The directory had no snapshots or logs.
   std::string snapshot;  ///< The file that was loaded.
   std::int64_t snapshot_zxid = 0;
-  std::uint64_t transactions = 0;            ///< From logs, on top of the snapshot.
+  std::uint64_t transactions = 0;            ///< The number replayed from the logs after the snapshot.
   std::uint64_t log_bytes = 0;               ///< The size of those transactions in the logs.
   std::optional<std::int64_t> logged_until;  ///< The last zxid that the logs reach. It is unset if there is no log.
-  bool lacked_acls = false;  ///< The snapshot did, and the logs have them. Apache's 3.8 may not start on that.
-  /// Of the tree, as the log has it behind the last transaction; unset where it has none.
+  /// The snapshot lacked ACLs that the logs supplied. Apache 3.8 may fail to start from such a snapshot.
+  bool lacked_acls = false;
+  /// The tree digest that the log records for the last transaction, if it records one.
   std::optional<std::uint64_t> digest;
   bool contradicts_digest = false;  ///< The loaded tree has another digest.
   /// Set if the snapshot holds parts of the transactions up to this one, and the logs end earlier.
   std::optional<std::int64_t> incomplete_until;
-  std::vector<std::string> notes;  ///< What an operator should know: snapshots skipped, torn ends.
+  std::vector<std::string> notes;  ///< Notes for the operator, such as skipped snapshots and truncated entries.
 
   /// Returns a warning if `incomplete_until` or `contradicts_digest` is set, and otherwise "".
   [[nodiscard]] std::string warning() const;
@@ -41,14 +42,14 @@ struct recovered {
 using writer_probe = std::function<bool()>;
 
 struct load_options {
-  /// Logs that begin later are not looked at.
+  /// Logs that begin after this zxid are ignored.
   std::int64_t up_to = std::numeric_limits<std::int64_t>::max();
-  /// The state right after `up_to`, which must be a transaction of the logs or a snapshot's: nothing later is applied or
-  /// looked at, nor is a snapshot that holds parts of it.
+  /// Load exactly the state after `up_to`, which must be the zxid of a logged transaction or of a snapshot. Later
+  /// transactions are not read, and snapshots that hold parts of them are skipped.
   bool exactly = false;
   enum class ends {
-    keep,     ///< Refused where they are not clean.
-    repair,   ///< Where a crash tore them, cut off and kept in a file of their own.
+    keep,     ///< A torn last entry is an error.
+    repair,   ///< A torn last entry is cut off and saved in a separate file.
     foresee,  ///< Loaded as with `repair`, but no file is changed.
   };
   ends at_ends = ends::keep;
@@ -56,14 +57,13 @@ struct load_options {
   writer_probe may_be_written = {};
 };
 
-/// Loads the newest snapshot that can be read, and applies what the logs hold beyond it. `into` must be new.
+/// Loads the newest readable snapshot, and replays the later transactions from the logs. `into` must be new.
 ///
-/// The last log may end in an entry that a crash tore: nobody was told of that one. With `ends::repair` it is moved into
-/// a file of its own, so that Apache can read the folder too. What else does not fit is refused, and no file is changed:
-/// an entry that is damaged in any other way, transactions that are missing, no snapshot beside logs, or a snapshot
-/// whose name hides later files.
+/// The last log may end in an entry that a crash left incomplete, and that was therefore never acknowledged. With
+/// `ends::repair` it is moved to a separate file, so that Apache can read the directory too.
 ///
-/// @par Errors  io_error: names the file and the place.
+/// Any other problem is an io_error that names the file and the offset, and no file is changed. Such problems are other
+/// damage to an entry, missing transactions, logs without a snapshot, and a snapshot whose name hides later files.
 result<recovered> load(const data_folder& from, database& into, load_options options = {});
 
 /// Fails if a server must not serve the state that `load` has found, because it lacks acknowledged writes or does not
@@ -79,7 +79,7 @@ result<snapshot_age> load_snapshot_file(const data_folder& from, const data_file
 /// sign of use, so a server must ask before it takes the lock.
 [[nodiscard]] bool may_lack_logs(const data_folder& in);
 
-/// A node whose access list stood in none of what was read; "": there is none.
+/// Returns the path of a znode whose ACL was in none of the loaded files, or "" if there is none.
 [[nodiscard]] std::string node_without_acl(const database& in);
 
 }  // namespace zkr::backend

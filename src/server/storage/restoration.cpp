@@ -18,7 +18,8 @@ result<recovered> load_exactly(const data_folder& from, std::int64_t zxid, datab
   return foresee(from, into, options);
 }
 
-// The first moment that can be had: of the oldest snapshot that can be read, once all is complete that it holds in parts.
+// Returns the earliest zxid that can be restored. That is the last transaction of which the oldest usable snapshot
+// holds a part.
 std::optional<std::int64_t> earliest_moment(const data_folder& from, const std::vector<data_file>& snapshots) {
   for (const data_file& one : snapshots) {
     const auto opened = from.files().open(one.path, open_mode::read);

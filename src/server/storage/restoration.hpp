@@ -6,13 +6,14 @@
 #include "server/storage/data_folder.hpp"
 #include "server/storage/recovery.hpp"
 
-// The state of an earlier moment, from what a folder still holds of it.
+// Point-in-time recovery from the files in a data directory.
 namespace zkr::backend {
 
-/// Loads the state right after a transaction. Damage behind it does not matter. No file is changed.
+/// Loads the state right after `zxid`, which must be that of a logged transaction or of a snapshot. Later damage is
+/// ignored, and no file is changed.
 ///
-/// @param zxid  one of the logs, or a snapshot's.
-/// @par Errors  io_error: snapshots and logs do not reach back so far, and from where on they do; or what is damaged.
+/// Fails with io_error if a needed file is damaged, or if the files do not go back that far. The error then names the
+/// earliest possible zxid.
 result<recovered> load_moment(const data_folder& from, std::int64_t zxid, database& into);
 
 }  // namespace zkr::backend

@@ -16,14 +16,14 @@ constexpr std::int32_t format_version = 2;
 constexpr std::string_view gzip_suffix = ".gz";
 constexpr std::string_view snappy_suffix = ".snappy";
 constexpr std::size_t piece_bytes = std::size_t{1} << 20U;
-// A seal is followed by "/", as the nodes are: an empty vector of nodes to come, in a way.
+// Like the list of znodes, a seal ends with the string "/".
 constexpr std::string_view seal_end("\0\0\0\1/", 5);
 
 bool ends_with(std::string_view text, std::string_view end) noexcept {
   return text.size() >= end.size() && text.substr(text.size() - end.size()) == end;
 }
 
-/// Collects pieces, and their checksum.
+/// Buffers the output, writes it in pieces, and keeps its checksum.
 class sink {
  public:
   explicit sink(file& to) : to_(to), out_(buffer_) {}
@@ -167,7 +167,7 @@ result<void> write_snapshot(file& to, const database& state) {
   if (!written) return written;
   out.string("/");
   if (written = into.seal(); !written) return written;
-  // Apache compares a digest once its replay has come to this zxid; none is wanted where nothing ever happened.
+  // Apache checks the digest when its replay reaches this zxid. A database without transactions has the digest 0.
   const bool empty = state.last_zxid() == 0;
   out.int64(state.last_zxid());
   out.int32(digest_version);
@@ -205,8 +205,8 @@ result<snapshot_age> read_snapshot(file& from, const std::string& path, std::int
   snapshot_source bytes(from, ends_with(path, gzip_suffix) ? packing::gzip : packing::none);
   read_state(bytes, into);
   read_seal(bytes);
-  // Older releases end here. 3.9 has one part more, a zxid, which says nothing that the name does not; where its digests
-  // are off, that part alone.
+  // Snapshots of older releases end here. 3.9 adds a section with the zxid, which the file name already gives. If
+  // digests are disabled, only that section follows.
   constexpr std::size_t sealed_zxid_bytes = 8 + 8 + seal_end.size();
   std::optional<std::int64_t> recorded;
   if (bytes.ok() && bytes.more()) {

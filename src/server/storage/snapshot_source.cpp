@@ -34,7 +34,7 @@ void snapshot_source::fail(std::string why) {
   if (ok()) problem_ = std::move(why);
 }
 
-// Appends the next piece. @return false at the end.
+// Appends the next piece to the buffer. Returns false at the end of the file.
 bool snapshot_source::fill() {
   if (unpacker_ != nullptr && (unpacker_->over || !unpacker_->ready)) return false;
   auto piece = from_.read(file_offset_, source_piece_bytes);
@@ -114,7 +114,8 @@ std::string_view snapshot_source::string() {
     fail("a string or buffer has an impossible length");
     return {};
   }
-  // Of any size: Apache's limit is a setting. A length that is damaged costs no more memory than the file has bytes.
+  // Any length is accepted, because Apache's limit is configurable. A damaged length uses no more memory than
+  // the file's content.
   const std::string_view bytes = take(static_cast<std::size_t>(length));
   return ok() ? bytes : std::string_view();
 }

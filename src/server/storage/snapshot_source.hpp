@@ -9,10 +9,10 @@
 
 namespace zkr::backend {
 
-/// The bytes of a snapshot in order, unpacked where it is compressed, with their checksum. Reads as it goes.
+/// Reads a snapshot as a stream, decompresses it if necessary, and keeps its checksum.
 ///
-/// After the first value that cannot be had, `ok` is false for good and all values are 0 or empty: callers read a record
-/// and ask once.
+/// After the first failed read, `ok` stays false and all values are 0 or empty. Callers can therefore read a whole
+/// record and check once.
 class snapshot_source {
  public:
   enum class packing { none, gzip };
@@ -23,18 +23,18 @@ class snapshot_source {
 
   [[nodiscard]] std::int32_t int32();
   [[nodiscard]] std::int64_t int64();
-  /// Null where it is null. Valid until the next call.
+  /// A null string gives a null view. The view is valid until the next call.
   [[nodiscard]] std::string_view string();
-  /// Whether anything follows.
+  /// Whether any bytes remain.
   [[nodiscard]] bool more();
-  /// Whether so many bytes follow, and no more.
+  /// Whether exactly `size` bytes remain.
   [[nodiscard]] bool ends_after(std::size_t size);
 
   [[nodiscard]] bool ok() const noexcept { return problem_.empty(); }
   [[nodiscard]] const std::string& problem() const noexcept { return problem_; }
   /// Whether the problem is that the file ends in the middle of a value.
   [[nodiscard]] bool ends_early() const noexcept { return ends_early_; }
-  /// Of the unpacked bytes that were taken so far, and how many they are.
+  /// The checksum and the number of the decompressed bytes read so far.
   [[nodiscard]] std::uint32_t checksum() const noexcept { return checksum_; }
   [[nodiscard]] std::uint64_t offset() const noexcept { return taken_; }
   void fail(std::string why);

@@ -49,7 +49,7 @@ error no_snapshot(std::string why) { return error(errc::invalid_argument, "read 
 
 std::string snapshot_text(const database& state) {
   text_to_write to;
-  static_cast<void>(write_snapshot(to, state));  // memory does not fail so
+  static_cast<void>(write_snapshot(to, state));  // writing to memory cannot fail
   return std::move(to.text);
 }
 

@@ -6,14 +6,15 @@
 #include "server/state/database.hpp"
 #include "zkrecipes/result.hpp"
 
-// Snapshots that are no files: what `snapshot.hpp` reads and writes, as text.
+// Returns a snapshot in the format of `snapshot.hpp`, as a string instead of a file.
 namespace zkr::backend {
 
 [[nodiscard]] std::string snapshot_text(const database& state);
 
-/// Reads what `snapshot_text` or a server has written, packed by gzip or not. `into` must be new; its zxid is the last one
-/// that the text holds something of.
-/// @par Errors  invalid_argument: it is no snapshot, or damaged, or made under load and lacks an access list.
+/// Reads a snapshot, optionally gzip-compressed, from `snapshot_text` or from a server. `into` must be new. Its zxid
+/// becomes that of the last transaction of which the snapshot holds a part.
+///
+/// Fails with invalid_argument if the data is not a snapshot, is damaged, or was taken under load and lacks an ACL.
 result<void> read_snapshot_text(std::string_view text, database& into);
 
 }  // namespace zkr::backend

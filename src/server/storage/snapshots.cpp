@@ -89,7 +89,7 @@ result<std::vector<data_file>> own_files(const data_folder& in, result<std::vect
   return all;
 }
 
-// The oldest snapshot that is kept; none where there are not more.
+// Returns the zxid of the oldest snapshot to keep, or -1 if there are fewer than `keep` complete snapshots.
 result<std::int64_t> oldest_kept(const data_folder& in, const std::vector<data_file>& snapshots, std::size_t keep) {
   for (auto one = snapshots.rbegin(); one != snapshots.rend(); ++one) {
     const auto opened = in.files().open(one->path, open_mode::read);
@@ -132,13 +132,13 @@ result<void> remove_old_files(const data_folder& in, std::size_t keep, std::int6
   std::erase_if(*snapshots, [last](const data_file& one) { return one.zxid > last; });
   const auto oldest = oldest_kept(in, *snapshots, keep);
   if (!oldest) return oldest.error();
-  // The log before the snapshot stays: Apache opens it, and it may hold what comes after the snapshot.
+  // Keep the last log that begins before the snapshot. Apache opens it, and it may hold later transactions.
   if (const auto removed = remove_files_before(in, *oldest, *oldest); !removed) return removed.error();
   return {};
 }
 
 result<std::size_t> make_space(const data_folder& in, const database& state, std::int64_t loaded) {
-  constexpr std::uint64_t bytes_per_node = 100;  // Beside its path and data, and rounded up.
+  constexpr std::uint64_t bytes_per_node = 100;  // In addition to its path and data, rounded up.
   constexpr std::uint64_t request_bytes = std::uint64_t{1} << 20U;
   const std::uint64_t snapshot_bytes =
       static_cast<std::uint64_t>(state.nodes().approximate_bytes()) + bytes_per_node * state.nodes().size();

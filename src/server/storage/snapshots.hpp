@@ -10,7 +10,7 @@
 
 namespace zkr::backend {
 
-/// Writes a snapshot of this state; it is on the disk, under its name, when this returns.
+/// Writes a snapshot of this state. On success, it is on disk under its final name.
 result<void> save_snapshot(const data_folder& to, const database& state);
 
 /// Writes a snapshot of this state under an unused name that no server loads, and returns its path.
@@ -20,17 +20,16 @@ result<std::string> save_snapshot_aside(const data_folder& to, const database& s
 /// chooses between that file and the others. Otherwise, returns a warning for each snapshot that release 0.2 has set aside.
 result<std::vector<std::string>> check_snapshots_aside(const data_folder& in);
 
-/// Makes a snapshot as of `zxid` out of the files: of the snapshot before it and the logs since, which must be complete.
-/// The state is a copy of its own, so the service goes on meanwhile, and the snapshot is exact; that it can be made shows
-/// that what it is made of can be read.
-/// @param has_loaded  If it is not null, it is set once the files have proved complete.
+/// Creates a snapshot at `zxid` from the previous snapshot and the logs since then, which must be complete. It loads
+/// its own copy of the state, so the server keeps serving and the snapshot is exact. Success also proves that those
+/// files are readable. If `has_loaded` is not null, it is set once the files have proved complete.
 result<void> snapshot_from_files(const data_folder& in, std::int64_t zxid, bool* has_loaded = nullptr);
 
-/// Removes snapshots but for the newest `keep`, and the logs that none of those needs. A file whose name no server
-/// writes, such as snapshot.1f.bak, stays and does not count.
-/// @param keep  > 0. Snapshots that are not complete do not count.
-/// @param last  The zxid of the snapshot that was just made or loaded. Files with a later name, such as a dated copy,
-///              do not count either.
+/// Deletes all but the newest `keep` snapshots, and the logs that none of the kept snapshots needs. A file whose name
+/// no server writes, such as snapshot.1f.bak, stays and does not count.
+/// @param keep  Must be positive. Incomplete snapshots do not count.
+/// @param last  The zxid of the snapshot that was just written or loaded. Files with a later name, such as a dated
+///              copy, do not count either.
 result<void> remove_old_files(const data_folder& in, std::size_t keep, std::int64_t last);
 
 /// Removes the oldest files until there is space for a snapshot of `state` and for a request. Returns their number.

@@ -13,12 +13,12 @@
 namespace zkr::backend {
 namespace {
 
-// Of what the last snapshot took: under the heaviest load they cost a fifth of a processor, and a start reads back no
-// more than five times what was written meanwhile.
+// The pause after a snapshot, as a multiple of its duration. Under the heaviest load, snapshots then use a fifth of a
+// CPU, and a restart replays at most five times as much as is written during one snapshot.
 constexpr int rest_after_snapshot = 4;
 constexpr auto check_interval = std::chrono::seconds(1);
 
-// A store that never purges warns from either of these on. One lock holder writes that many bytes in ten days.
+// A store that never purges warns when it reaches either limit. One lock holder writes that many bytes in ten days.
 constexpr disk_usage smallest_pile{.snapshots = 5, .bytes = 50'000'000};
 constexpr auto pile_warning_interval = std::chrono::hours(1);
 
@@ -50,7 +50,7 @@ result<std::unique_ptr<store>> store::open(std::unique_ptr<file_system> files, s
   }
   opened->report_ = *std::move(report);
   opened->report_.notes.insert(opened->report_.notes.end(), warnings->begin(), warnings->end());
-  // A log alone says nothing: what it is to be applied to comes first.
+  // A log is useless without a snapshot to apply it to, so write the snapshot first.
   const bool saves = opened->report_.fresh || opened->report_.lacked_acls;
   if (saves) {
     if (auto failed = save_snapshot(opened->folder_, into); !failed) return std::move(failed).error();
@@ -77,7 +77,8 @@ result<recovered> store::recover(database& into) const {
   if (loaded) {
     note = purge_before(*loaded, into);
   } else {
-    // A full disk tears the last entry, and has no space for its repair. A load that writes nothing shows what can go.
+    // A full disk tears the last entry, and leaves no space to repair it. A read-only load shows which files
+    // can be purged.
     if (auto failed = folder_.remove_leftovers(); !failed) return loaded;
     into = database();
     const auto foreseen = load(folder_, into, {.at_ends = load_options::ends::foresee});
@@ -114,7 +115,7 @@ void store::start(unique_function<void()> durable, unique_function<void(error)> 
   on_event_ = std::move(happened);
   log_thread_ = detail::start_thread("zkr-log", [this] { write_log(); });
   snapshot_thread_ = detail::start_thread("zkr-snapshot", [this] {
-    // Nobody waits for a snapshot: where there are few processors, the others come first.
+    // Lower this thread's priority. No client waits for a snapshot, so other threads come first if CPUs are scarce.
     ::setpriority(PRIO_PROCESS, static_cast<id_t>(platform::thread_id()), 10);
     make_snapshots();
   });
@@ -238,7 +239,7 @@ void store::write_log() {
       if (now.count > 0 && std::exchange(roll_, false)) log_.roll();
     }
     if (now.count == 0) {
-      // Not a condition variable: it would take the lock again and, to free it, call the kernel.
+      // A condition variable would take the lock again, and releasing it would cost a system call.
       log_wanted_.wait(seen, std::memory_order_acquire);
       continue;
     }
@@ -270,7 +271,7 @@ void store::write_log() {
         snapshot_zxid_ = now.last;
         since_snapshot_ = 0;
         bytes_since_snapshot_ = 0;
-        // What the snapshot is made of is complete, and not written to any more.
+        // Start a new log, so that the snapshot is built from files that no longer change.
         log_.roll();
         snapshot_wanted_.notify_one();
       }

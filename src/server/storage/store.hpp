@@ -21,33 +21,32 @@ namespace zkr::backend {
 
 struct store_options {
   std::string data_dir;
-  std::string log_dir;                           ///< Empty: the same.
-  std::uint64_t snap_count = 100'000;            ///< A snapshot after so many transactions, or a little later. > 0.
-  std::size_t snapshots_kept = 3;                ///< > 0. With the largest value, the store never purges.
-  duration slow_sync = std::chrono::seconds(1);  ///< Of a sync that takes longer, an operator is told.
-  std::uint64_t snap_log_bytes = 0;              ///< Also a snapshot after so many bytes of log, unless it is 0.
+  std::string log_dir;                 ///< If empty, the same as `data_dir`.
+  std::uint64_t snap_count = 100'000;  ///< Take a snapshot after at least this many transactions. Must be positive.
+  std::size_t snapshots_kept = 3;      ///< Must be positive. With the largest value, the store never purges.
+  duration slow_sync = std::chrono::seconds(1);  ///< A sync that takes longer is reported to the operator.
+  std::uint64_t snap_log_bytes = 0;              ///< Also take a snapshot after this many bytes of log, unless it is 0.
   bool purge_at_start = false;                   ///< Whether `open` deletes old files, as a snapshot does.
 };
 
-/// What an operator should know of.
+/// An event to report to the operator.
 struct store_event {
   enum class what { disk_was_slow, snapshot_made, files_pile_up } kind;
   duration took{};
-  std::int64_t zxid = 0;  ///< Of the snapshot.
+  std::int64_t zxid = 0;  ///< For `snapshot_made`.
   disk_usage files = {};  ///< For `files_pile_up`.
 };
 
-/// A data folder in use: a journal that writes on a thread of its own, and makes snapshots on another.
+/// The journal of an open data directory. One thread writes the log, and another writes snapshots.
 ///
-/// Transactions that are submitted while others are being written wait, and go to the disk together. The first error
-/// ends it: nothing is durable any more, nothing is tried again.
+/// Transactions that are submitted during a write are written together afterwards (group commit). The first error is
+/// final: no further transaction becomes durable, and nothing is retried.
 ///
-/// @par Threads  `append`, `submit`: one. The others: any.
+/// Only one thread may call `append` and `submit`. Any thread may call the other functions.
 class store final : public journal {
  public:
-  /// Locks the folder and loads what it holds into `into`, which must be new. A folder without data gets its first
-  /// snapshot.
-  /// @par Errors  io_error: names the file and, for damage, the place. See also `check_servable`.
+  /// Locks the directory and loads its data into `into`, which must be new. An empty directory gets its first snapshot.
+  /// Fails with io_error, which names the file and, for damage, the offset. See also `check_servable`.
   static result<std::unique_ptr<store>> open(std::unique_ptr<file_system> files, store_options options, database& into);
   store(const store&) = delete;
   store& operator=(const store&) = delete;
@@ -58,11 +57,11 @@ class store final : public journal {
   /// Whether the logs did not reach the snapshot that `open` loaded, so that later ones may be in another directory.
   [[nodiscard]] bool may_lack_logs() const noexcept { return may_lack_logs_; }
 
-  /// Starts the threads, which call these: `durable` whenever it has moved, `failed` once, after which there is silence.
-  /// `happened` is called on any of them.
+  /// Starts the threads, which run the callbacks. `durable` is called whenever more transactions are on disk. `failed`
+  /// is called once, and the store then stops working. `happened` may be called on either thread.
   void start(unique_function<void()> durable, unique_function<void(error)> failed,
              std::function<void(store_event)> happened = {});
-  /// Writes what was submitted, waits for a snapshot that is being made, ends the threads.
+  /// Writes the submitted transactions, waits for a snapshot in progress, and joins the threads.
   void stop() noexcept;
   /// After `stop`: returns why the files may lack acknowledged transactions, so that the caller can save them from memory.
   [[nodiscard]] std::optional<error> why_incomplete() const;
@@ -72,24 +71,23 @@ class store final : public journal {
   /// After `stop`: lets another server use the directories.
   void unlock() noexcept { locks_.clear(); }
 
-  /// From now on a start finds this state, whatever the files held: its snapshot is on the disk when this returns. What
-  /// they held stays there, as what was before.
-  /// @param state  its zxid is greater than those of all transactions so far.
-  /// @par Errors   io_error: nothing has changed.
-  /// @par Threads  the one that appends.
+  /// Replaces the stored state, so that the next start loads `state`. Its snapshot is on disk when this returns, and
+  /// the older files are kept. The zxid of `state` must be greater than that of every transaction so far.
+  ///
+  /// After an io_error, nothing has changed. Call it only on the thread that appends.
   result<void> restart(const database& state);
 
   void append(const transaction& what) override;
   void submit() override;
   [[nodiscard]] std::int64_t durable() const noexcept override { return durable_.load(std::memory_order_acquire); }
   [[nodiscard]] bool is_behind() const noexcept override { return waiting_bytes_ > most_waiting_bytes; }
-  /// @par Threads  any.
+  /// Thread-safe.
   [[nodiscard]] journal_figures figures() const override;
 
  private:
   static constexpr std::size_t most_waiting_bytes = std::size_t{16} << 20U;
 
-  /// Entries one behind the other, and which they are.
+  /// Consecutive log entries, with their range of zxids.
   struct batch {
     std::string entries;
     std::int64_t first = 0;
@@ -122,11 +120,11 @@ class store final : public journal {
   unique_function<void()> on_durable_;
   std::function<void(store_event)> on_event_;
   unique_function<void(error)> on_failed_;  // guarded by mutex_: called once
-  batch appended_;                          // of the thread that appends
+  batch appended_;                          // used only by the thread that appends
   std::atomic<std::int64_t> durable_{0};
   std::atomic<std::size_t> waiting_bytes_{0};
 
-  std::atomic<std::uint32_t> log_wanted_{0};  // moves when the log's thread has to look; not the other's affair
+  std::atomic<std::uint32_t> log_wanted_{0};  // incremented to wake the log thread, but not the snapshot thread
 
   mutable std::mutex mutex_;
   std::condition_variable snapshot_wanted_;
@@ -134,15 +132,15 @@ class store final : public journal {
   bool stopping_ = false;                   // guarded by mutex_
   bool failed_ = false;                     // guarded by mutex_
   std::optional<error> incomplete_;         // guarded by mutex_
-  bool roll_ = false;                       // guarded by mutex_: the next entries begin a file
-  bool making_ = false;                     // guarded by mutex_: a snapshot is wanted or being made
+  bool roll_ = false;                       // guarded by mutex_; the next entries start a new file
+  bool making_ = false;                     // guarded by mutex_; a snapshot is requested or in progress
   std::int64_t snapshot_zxid_ = 0;          // guarded by mutex_
-  time_point next_snapshot_{};              // guarded by mutex_: none before
+  time_point next_snapshot_{};              // guarded by mutex_; the earliest time for the next snapshot
   journal_figures figures_;                 // guarded by mutex_
-  std::uint64_t since_snapshot_ = 0;        // of the log's thread
-  std::uint64_t bytes_since_snapshot_ = 0;  // of the log's thread
-  time_point next_pile_warning_{};          // of the snapshots' thread
-  log_writer log_;                          // of the log's thread
+  std::uint64_t since_snapshot_ = 0;        // used only by the log thread
+  std::uint64_t bytes_since_snapshot_ = 0;  // used only by the log thread
+  time_point next_pile_warning_{};          // used only by the snapshot thread
+  log_writer log_;                          // used only by the log thread
   std::thread log_thread_;
   std::thread snapshot_thread_;
 };

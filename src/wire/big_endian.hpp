@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <cstring>
 
-// Integers in the order of the wire, at any address. Written so that each becomes one load or store.
+// Loads and stores big-endian integers at unaligned addresses. Each function compiles to one load or store.
 namespace zkr::wire {
 
 static_assert(std::endian::native == std::endian::little || std::endian::native == std::endian::big);

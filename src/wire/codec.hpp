@@ -9,40 +9,42 @@
 #include "wire/reader.hpp"
 #include "wire/writer.hpp"
 
-// Messages <-> bytes. "Frame" below means the payload of one; `append_..._frame` writes the length before it.
+// Converts between messages and bytes. A "frame" parameter is the payload without its length prefix. The functions
+// `append_..._frame` write the prefix too.
 namespace zkr::wire {
 
 // ---- whole frames ---------------------------------------------------------------------------------------------------
 
 struct decoded_request {
-  /// ok; marshalling_error: the body is malformed; unimplemented: no request has this type (`header` holds in both).
+  /// ok, marshalling_error for a malformed body, or unimplemented for an unknown type. `header` is valid in both cases.
   errc code = errc::ok;
   request_header header;
   request body;
 };
 
-/// Decodes a request behind the handshake. Bytes behind its body are ignored. A frame too short for the header gives
-/// marshalling_error and a header of type `notification`.
+/// Decodes a request other than the handshake. Bytes after its body are ignored. A frame that is too short for the
+/// header gives marshalling_error and a header of type `notification`.
 [[nodiscard]] decoded_request decode_request(std::string_view frame);
 
 struct decoded_reply {
-  /// ok; marshalling_error: the body does not fit the request's type. The reply's own verdict is in its header.
+  /// ok, or marshalling_error if the body does not match the request's type. The server's result is in
+  /// the reply header.
   errc code = errc::ok;
   reply body;
 };
 
-/// Reads the header and leaves `frame` at the body; nothing where the frame is too short for one.
+/// Reads the header and advances `frame` to the body. Returns nothing if the frame is too short.
 [[nodiscard]] std::optional<reply_header> decode_reply_header(std::string_view& frame);
-/// Decodes the body of a reply whose header says ok, to a request of type `of`.
+/// Decodes the body of a successful reply to a request of type `of`.
 [[nodiscard]] decoded_reply decode_reply(std::string_view body, opcode of);
-/// Decodes the body behind a header with xid_notification.
+/// Decodes the body that follows a header with xid_notification.
 [[nodiscard]] std::optional<watcher_event> decode_event(std::string_view body);
 
 [[nodiscard]] std::optional<connect_request> decode_connect_request(std::string_view frame);
 [[nodiscard]] std::optional<connect_reply> decode_connect_reply(std::string_view frame);
 
 void append_request_frame(std::string& out, std::int32_t xid, const request& body);
-/// `body` is written only where the header's code is ok.
+/// `body` is written only if the header's code is ok.
 void append_reply_frame(std::string& out, const reply_header& header, const reply& body);
 void append_event_frame(std::string& out, const watcher_event& event, std::int64_t zxid = -1);
 void append_connect_request_frame(std::string& out, const connect_request& body);
@@ -75,15 +77,15 @@ void read(reader& from, sasl_request& into);
 void read(reader& from, get_ephemerals_request& into);
 void read(reader& from, get_all_children_number_request& into);
 void read(reader& from, add_watch_request& into);
-/// Fails for operations that may not stand in a multi: only types 1, 15, 19, 21, 2, 5 and 13 may.
+/// Fails for an operation that is not allowed in a multi. Only the four kinds of create, delete, setData and check are.
 void read(reader& from, multi_request& into);
-/// Fails for anything but types 4 and 8.
+/// Fails for any operation other than getData and getChildren.
 void read(reader& from, multi_read_request& into);
 
-/// Everything behind the header.
+/// Writes the request without its header.
 void write(writer& to, const request& body);
 
-/// The results of a multi are records of this shape, ended by `write_multi_end`.
+/// Each result of a multi starts with this header. `write_multi_end` ends the list.
 void write_multi_header(writer& to, opcode type, errc code = errc::ok);
 void write_multi_end(writer& to);
 void write_multi_error(writer& to, errc code);

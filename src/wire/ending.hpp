@@ -7,7 +7,7 @@
 
 namespace zkr::wire {
 
-/// Why a connection, or an attempt at one, has ended. A later cause says more about the peer than an earlier one.
+/// Why a connection or a connection attempt has ended. Causes later in this list say more about the peer.
 enum class end_cause : std::uint8_t {
   no_route,        ///< This host has no route to the address, or lacks its family.
   unreachable,     ///< The peer's host is down, or a router, a firewall or a limit of this process was in the way.
@@ -19,7 +19,7 @@ enum class end_cause : std::uint8_t {
   rejected,        ///< One side has rejected the other's certificate, so the next attempt will end in the same way.
 };
 
-/// Code decides by `cause`. `text` is only for messages.
+/// Code should branch on `cause`. `text` is only for messages.
 struct ending {
   end_cause cause = end_cause::closed;
   std::string text = "connection closed by the peer";

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
-// ClickHouse Keeper's extensions of the protocol, which tell a client whether it serves and which requests it accepts.
+// ClickHouse Keeper's extensions of the protocol, which tell a client whether Keeper is serving and what it supports.
 namespace zkr::wire {
 
 /// The protocol version and the session ID in the handshake response of a Keeper that cannot serve, for example because it has

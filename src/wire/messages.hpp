@@ -13,10 +13,10 @@
 
 // The records of ZooKeeper's protocol (zookeeper.jute, proto package), as typed values.
 //
-// Strings and buffers are views: of a frame that was decoded, or of whatever the sender keeps alive. A message is valid
-// as long as those bytes are. A buffer that is null on the wire is std::nullopt. A null string is a view without an
-// address (`is_null`), which servers tell from an empty one in a few places; a default-made string_view is null. A null
-// vector is empty.
+// Strings and buffers are views into a decoded frame, or into memory that the sender keeps alive. A message is valid as
+// long as those bytes are. A null buffer on the wire becomes nullopt, and a null vector becomes empty. A null string is
+// a view with a null pointer (`is_null`), such as a default-constructed string_view. Servers distinguish it from an
+// empty string in a few places.
 namespace zkr::wire {
 
 enum class opcode : std::int32_t {
@@ -55,13 +55,13 @@ enum class opcode : std::int32_t {
   error = -1,
 };
 
-// Special transaction ids of requests (ClientCnxn).
+// The reserved xids (see ClientCnxn in the Java client).
 inline constexpr std::int32_t xid_notification = -1;
 inline constexpr std::int32_t xid_ping = -2;
 inline constexpr std::int32_t xid_auth = -4;
 inline constexpr std::int32_t xid_set_watches = -8;
 
-/// CreateMode's flags. The bits 1 (ephemeral) and 2 (sequential) hold for 0 to 3 only.
+/// CreateMode's flags. Bit 1 means ephemeral and bit 2 sequential only for the values 0 to 3.
 enum class create_flags : std::int32_t {
   persistent = 0,
   ephemeral = 1,
@@ -95,7 +95,7 @@ struct connect_request {
   std::int32_t timeout_ms = 0;
   std::int64_t session_id = 0;
   std::string_view password;
-  std::optional<bool> read_only;  ///< Absent from old clients' 44 bytes (go-zookeeper).
+  std::optional<bool> read_only;  ///< Old clients such as go-zookeeper omit it, and send 44 bytes.
 };
 
 struct connect_reply {
@@ -103,12 +103,12 @@ struct connect_reply {
   std::int32_t timeout_ms = 0;
   std::int64_t session_id = 0;
   std::string_view password;
-  std::optional<bool> read_only;  ///< Present where the request had it.
+  std::optional<bool> read_only;  ///< Present if the request had it.
 };
 
 // ---- requests -------------------------------------------------------------------------------------------------------
 
-/// Types 1, 15, 19 and 21. `type` decides the reply's shape, `flags` what is created (server-side rule of Apache).
+/// Types 1, 15, 19 and 21. In Apache's server, `type` determines the form of the reply, and `flags` what is created.
 struct create_request {
   opcode type = opcode::create2;
   std::string_view path;
@@ -128,7 +128,7 @@ struct exists_request {
 struct get_data_request {
   std::string_view path;
   bool watch = false;
-  bool beyond_chroot = false;  ///< Not on the wire: clients leave the path as it is.
+  bool beyond_chroot = false;  ///< Not on the wire. If true, the client does not prepend its chroot to the path.
 };
 struct set_data_request {
   std::string_view path;
@@ -224,9 +224,9 @@ struct create_reply {
   std::string_view path;
   std::optional<stat_t> stat;
 };
-/// remove, check, ping, auth, setWatches, removeWatches, closeSession, reconfig's error path: nothing.
+/// The reply to delete, check, ping, auth, setWatches, removeWatches, closeSession and a failed reconfig.
 struct empty_reply {
-  opcode type = opcode::remove;  ///< Inside a multi only: remove or check, which the wire tells apart.
+  opcode type = opcode::remove;  ///< Only used in a multi, whose results distinguish remove from check.
 };
 /// exists, setData, setACL.
 struct stat_reply {
@@ -271,7 +271,8 @@ struct who_am_i_reply {
 struct error_result {
   errc code = errc::ok;
 };
-/// One result an operation; error_result{ok} stands before the one that failed, runtime_inconsistency behind it.
+/// One result per operation. In a failed multi, the operations before the failed one get error_result{ok}, and those
+/// after it get runtime_inconsistency.
 using multi_result =
     std::variant<create_reply, stat_reply, empty_reply, get_data_reply, get_children_reply, error_result>;
 struct multi_reply {
@@ -299,9 +300,9 @@ struct watcher_event {
 };
 
 [[nodiscard]] opcode type_of(const request& of) noexcept;
-/// True for requests that the leader turns into a transaction, whatever comes of it.
+/// True for requests that the leader turns into a transaction, even if they fail.
 [[nodiscard]] bool is_transaction(opcode type) noexcept;
-/// True for requests that change nothing on the server: they may be repeated.
+/// True for requests that change nothing on the server, and can therefore be retried.
 [[nodiscard]] bool is_read(opcode type) noexcept;
 
 }  // namespace zkr::wire

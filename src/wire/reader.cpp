@@ -6,7 +6,8 @@ namespace zkr::wire {
 
 namespace {
 
-// A hostile count must not reserve memory that the frame cannot fill: an item takes at least its own length field.
+// Each item takes at least its length fields. These sizes keep a hostile count from reserving more than the
+// frame can hold.
 constexpr std::size_t smallest_string = 4;
 constexpr std::size_t smallest_acl_entry = 12;
 

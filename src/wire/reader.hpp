@@ -9,16 +9,16 @@
 
 namespace zkr::wire {
 
-/// Reads jute values from the bytes of one frame (without its length).
+/// Reads jute values from one frame (without its length prefix).
 ///
-/// Never reads outside of them and never throws: after the first value that does not fit, `ok()` is false for good and
-/// every further value is 0 or empty. Callers read a whole record and ask once. Views point into the frame.
+/// It never reads out of bounds and never throws. After the first value that does not fit, `ok()` stays false and every
+/// further value is 0 or empty. Callers can therefore read a whole record and check once. Views point into the frame.
 class reader {
  public:
   explicit reader(std::string_view frame) noexcept : next_(frame.data()), end_(frame.data() + frame.size()) {}
 
   [[nodiscard]] bool ok() const noexcept { return ok_; }
-  /// Bytes that were not read. Apache ignores them behind a request.
+  /// The number of unread bytes. Apache ignores extra bytes after a request.
   [[nodiscard]] std::size_t remaining() const noexcept { return static_cast<std::size_t>(end_ - next_); }
   [[nodiscard]] std::string_view rest() const noexcept { return {next_, remaining()}; }
 
@@ -34,7 +34,7 @@ class reader {
   [[nodiscard]] stat_t stat() noexcept;
   [[nodiscard]] string_list strings();
   [[nodiscard]] acl_list acl();
-  /// Number of items of a vector; 0 for a null one, and for negative counts, as in Java.
+  /// Reads the length of a vector. As in Java, a null vector or a negative count gives 0.
   [[nodiscard]] std::int32_t count() noexcept;
 
   void fail() noexcept {

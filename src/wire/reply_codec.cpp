@@ -168,7 +168,7 @@ void append_event_frame(std::string& out, const watcher_event& event, std::int64
 
 namespace {
 
-// Old clients leave the last byte out (go-zookeeper); a server mirrors what it got.
+// Old clients such as go-zookeeper omit the last byte. A server sends it only if the client did.
 std::optional<bool> read_read_only(reader& from) {
   if (from.remaining() == 0) return std::nullopt;
   return from.boolean();

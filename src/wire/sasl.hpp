@@ -8,28 +8,29 @@
 #include "zkrecipes/errc.hpp"
 #include "zkrecipes/security_options.hpp"
 
-// A login by SASL, as a client has it. Kerberos brings a large library along, and is a component of its own, as TLS is.
+// The client's interface to SASL authentication. Like TLS, Kerberos is an optional component, because it needs
+// a large library.
 namespace zkr::wire {
 
-/// What an answer leads to.
+/// The next step of a negotiation.
 struct sasl_step {
   enum class kind {
-    send,     ///< The next token.
-    done,     ///< The server knows us.
-    refused,  ///< The server does not want us, or is none that we want.
-    unready,  ///< We have nothing to show: no ticket, or one that has ended.
-    later,    ///< Whoever gives tickets does not answer.
+    send,     ///< Send the next token.
+    done,     ///< Authentication has succeeded.
+    refused,  ///< The server has rejected the client, or the client has rejected the server.
+    unready,  ///< The client has no ticket, or its ticket has expired.
+    later,    ///< A temporary failure, such as a KDC that does not respond. Retry later.
   };
   kind is = kind::refused;
-  std::string text;  ///< The token; or why not.
+  std::string text;  ///< The token, or the reason for the failure.
 };
 
-/// The client's side of one login. One call follows the other.
+/// The client side of one SASL negotiation. Calls must not overlap.
 class sasl_login {
  public:
   virtual ~sasl_login() = default;
   [[nodiscard]] virtual sasl_step begin() = 0;
-  /// @param code, token  the server's answer to what was sent. Without a token, the call does not block.
+  /// Processes the server's reply to the last token. If the reply has no token, the call does not block.
   [[nodiscard]] virtual sasl_step take(errc code, std::optional<std::string_view> token) = 0;
 
  protected:
@@ -38,12 +39,13 @@ class sasl_login {
   sasl_login& operator=(const sasl_login&) = default;
 };
 
-/// Makes a login at the server with a name. Its calls may block for half a minute and more: never on a thread that others need.
+/// Creates a negotiation with the named server. Its calls may block for half a minute or more, so never make them on
+/// a shared thread.
 using kerberos_factory = std::unique_ptr<sasl_login> (*)(const kerberos_options& who, const std::string& server);
 
-/// Null where the component is not there.
+/// Returns null if the Kerberos component is neither linked nor loaded.
 [[nodiscard]] kerberos_factory find_kerberos() noexcept;
-/// Called by the component, or by who has loaded it.
+/// Called by the component, or by the code that has loaded it.
 void provide_kerberos(kerberos_factory how) noexcept;
 
 }  // namespace zkr::wire

@@ -18,27 +18,27 @@ struct certificate_expiry {
   std::int64_t expires = 0;  ///< In seconds since 1970.
 };
 
-/// A connection's bytes, in both directions, without a word about sockets: below a server's listener and a client's
-/// session, so that both can be run on simulated networks.
+/// A bidirectional byte stream that hides the socket. The server's listener and the client's session both use it, so
+/// that both can run on a simulated network.
 ///
-/// Reads and writes never wait; `when_readable` and `when_writable` say when to try again. That shape (not "read into
-/// this buffer and call me") lets ten thousand idle connections share one buffer.
+/// Reads and writes never block. `when_readable` and `when_writable` signal when to try again. Unlike an asynchronous
+/// read into a buffer, this lets ten thousand idle connections share one buffer.
 ///
-/// @par Threads  one; handlers run on the same one, and never inside the call that took them. A client's is written to by any
-///               thread, one at a time.
+/// Use a stream on one thread. Handlers run on that thread, but never inside the call that registered them. As an
+/// exception, any thread may write to a client's stream, one at a time.
 class stream {
  public:
   using handler = unique_function<void()>;
 
-  /// What a read or write came to. No bytes and not `over`: it would have to wait.
+  /// The result of a read or write. No bytes without `over` means that the call would block.
   struct progress {
     std::size_t bytes = 0;
-    bool over = false;  ///< The peer ended the connection, or it failed.
+    bool over = false;  ///< The peer has closed the connection, or the connection has failed.
   };
 
   virtual ~stream() = default;
 
-  /// Calls back once, when `read` has something to say: bytes, or the end. One at a time.
+  /// Calls `then` once, when `read` would return bytes or the end of the stream. Only one handler may be pending.
   virtual void when_readable(handler then) = 0;
   virtual void when_writable(handler then) = 0;
   [[nodiscard]] virtual progress read(char* into, std::size_t size) = 0;
@@ -50,13 +50,13 @@ class stream {
   }
   /// Returns why the connection has ended, after a read or write has reported that.
   [[nodiscard]] virtual ending why_over() const { return {}; }
-  /// The subject of the other end's certificate, as ACLs of scheme x509 have it; "": there is none.
+  /// The subject of the peer's certificate, in the form that x509 ACLs use, or "" if there is none.
   [[nodiscard]] virtual std::string peer_subject() const { return {}; }
   /// When the peer's chain expires, including its CA. It is also known if the chain was rejected. Unset without TLS.
   [[nodiscard]] virtual std::optional<certificate_expiry> peer_expiry() const { return std::nullopt; }
   /// When the chain that this end presents expires. Unset if there is none.
   [[nodiscard]] virtual std::optional<certificate_expiry> own_expiry() const { return std::nullopt; }
-  /// Ends the connection; what was written is still delivered where the network allows it. Handlers are dropped.
+  /// Closes the connection and drops pending handlers. Written bytes are still delivered if the network allows it.
   virtual void close() = 0;
 
  protected:
@@ -65,21 +65,20 @@ class stream {
   stream& operator=(const stream&) = default;
 };
 
-/// Where a stream leads to.
 struct endpoint {
-  std::string address;  ///< Numeric.
+  std::string address;  ///< A numeric IP address.
   std::uint16_t port = 0;
 };
 
-/// Takes in connections.
+/// Accepts incoming connections.
 class acceptor {
  public:
-  /// An empty stream: the connection could not be taken in; try again later.
+  /// A null stream means that the connection could not be accepted. Try again later.
   using handler = unique_function<void(std::shared_ptr<stream>, endpoint)>;
 
-  /// Ends listening; a handler that waits is dropped.
+  /// Stops listening, and drops a pending handler.
   virtual ~acceptor() = default;
-  /// Calls back once, with the next connection. One at a time.
+  /// Calls `then` once, with the next connection. Only one handler may be pending.
   virtual void accept(handler then) = 0;
   [[nodiscard]] virtual endpoint local() const = 0;
 

@@ -27,7 +27,7 @@ class local_socket : public Socket {
   local_socket(local_socket&&) noexcept = default;
   ~local_socket() { close(); }
 
-  /// If `opened` is empty, the result is errno.
+  /// If `opened` is empty, returns errno.
   std::error_code adopt(const tcp& protocol, detail::local_descriptor opened) {
     if (!opened) return {errno, std::system_category()};
     owned_ = std::move(opened);
@@ -110,9 +110,9 @@ class tcp_stream final : public stream, public std::enable_shared_from_this<tcp_
     const std::scoped_lock lock(writing_);
     if (!std::exchange(open_, false)) return;
     ::shutdown(socket_.native_handle(), SHUT_WR);
-    // Bytes that were not read would make the kernel answer with a reset, which can overtake the last reply. They are
-    // thrown away without a copy (tcp(7), MSG_TRUNC): whoever sends garbage must not cost others more than that.
-    // Memory checkers do not know that flag, so the call gets a real buffer.
+    // Unread bytes would make the kernel send a reset, which can overtake the last reply. MSG_TRUNC discards them
+    // without a copy (see tcp(7)), so a client that sends garbage costs the others little. Memory checkers do not know
+    // that flag, so the call gets a real buffer.
     std::array<char, std::size_t{32} << 10U> unread;
     (void)::recv(socket_.native_handle(), unread.data(), unread.size(), MSG_TRUNC | MSG_DONTWAIT);
     socket_.close();
@@ -132,13 +132,14 @@ class tcp_stream final : public stream, public std::enable_shared_from_this<tcp_
       } else {
         self->stop_asking_for_room();
       }
-      then();  // an error is for the next read or write to find
+      then();  // the next read or write reports any error
     };
     if (problem_ != 0) return asio::post(socket_.get_executor(), std::move(when_open));
     socket_.async_wait(what, std::move(when_open));
   }
 
-  // asio has asked the kernel once, and would be woken for it after every read: the socket is registered anew.
+  // After one wait for writability, Asio stays subscribed to that event and would be woken for it after every read.
+  // Registering the socket again ends the subscription.
   void stop_asking_for_room() {
     if (reading_ || problem_ != 0) return;
     const std::scoped_lock lock(writing_);
@@ -148,7 +149,7 @@ class tcp_stream final : public stream, public std::enable_shared_from_this<tcp_
     if (failed) problem_ = failed.value();
   }
 
-  // The first problem tells what the others come from.
+  // Keeps only the first error, because it is the cause of the later ones.
   bool is_over(int problem) noexcept {
     if (problem == EAGAIN || problem == EINTR) return false;
     int none = 0;
@@ -158,13 +159,13 @@ class tcp_stream final : public stream, public std::enable_shared_from_this<tcp_
 
   connection_socket socket_;
   std::atomic<int> problem_{0};  // an errno
-  std::mutex writing_;           // held while the socket is written to, and closed
-  bool open_ = true;             // written by the loop's thread alone, with `writing_` held
-  bool reading_ = false;         // somebody waits for bytes
+  std::mutex writing_;           // held while the socket is written to or closed
+  bool open_ = true;             // written only by the loop's thread, with `writing_` held
+  bool reading_ = false;         // a `when_readable` handler is pending
 };
 
 endpoint to_endpoint(const tcp::endpoint& from) {
-  // An IPv4 client on a socket for both families is the same client as on an IPv4 socket.
+  // Report an IPv4 client of a dual-stack socket with the same address as on an IPv4 socket.
   const auto address = from.address();
   if (address.is_v6() && address.to_v6().is_v4_mapped()) {
     return {asio::ip::make_address_v4(asio::ip::v4_mapped, address.to_v6()).to_string(), from.port()};
@@ -200,7 +201,7 @@ class tcp_acceptor final : public acceptor {
       connection_socket socket(on->socket.get_executor());
       auto fd = detail::local_descriptor::from(
           [&] { return ::accept4(on->socket.native_handle(), peer.data(), &size, SOCK_CLOEXEC); });
-      // A peer that has left already is no reason to pause.
+      // Retry immediately if the peer has already disconnected.
       if (!fd && (errno == ECONNABORTED || errno == EPROTO || errno == EINTR)) return accept_on(on, std::move(then));
       if (!fd && errno == EAGAIN) {
         return on->socket.async_wait(

@@ -8,13 +8,13 @@
 
 namespace zkr::wire {
 
-/// Begins to connect; whether that succeeds is for the first read or write to find. The loop outlives the stream.
+/// Starts connecting. The first read or write reports a failure. The loop must outlive the stream.
 [[nodiscard]] std::shared_ptr<stream> connect_tcp(detail::event_loop& loop, const endpoint& to);
 
-/// Listens at once, also where an earlier server's connections still linger (SO_REUSEADDR). The loop outlives the acceptor.
+/// Starts listening, even if connections of an earlier server still linger (SO_REUSEADDR). Port 0 selects a free port,
+/// which `acceptor::local` returns. The loop must outlive the acceptor.
 ///
-/// @param at      port 0: any free one; see `acceptor::local`.
-/// @par Errors    io_error, with the system's words; resolve_failed: the address is not numeric.
+/// Fails with resolve_failed if the address is not numeric, or with io_error and the system's message.
 [[nodiscard]] result<std::unique_ptr<acceptor>> listen_tcp(detail::event_loop& loop, const endpoint& at);
 
 }  // namespace zkr::wire

@@ -5,7 +5,7 @@
 namespace zkr::wire {
 namespace {
 
-constinit std::atomic<tls_factory> provided{nullptr};  // the component may be there before anything else is initialised
+constinit std::atomic<tls_factory> provided{nullptr};  // the component may register during static initialization
 
 }  // namespace
 

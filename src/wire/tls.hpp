@@ -7,26 +7,26 @@
 #include "zkrecipes/scheduler.hpp"
 #include "zkrecipes/security_options.hpp"
 
-// The seam to TLS. What stands behind it brings a large library along, which few programs need: it is a component of its own,
-// linked (zkrecipes_tls) or loaded.
+// The interface to TLS. The implementation needs a large library that few programs use, so it is an optional component
+// that is either linked (zkrecipes_tls) or loaded at run time.
 namespace zkr::wire {
 
 struct tls_setup {
   enum class role {
     client,
-    server,           ///< Asks for no certificate.
-    curious_server,   ///< Takes one where the client has it.
-    demanding_server  ///< Refuses who has none.
+    server,           ///< Does not request a client certificate.
+    curious_server,   ///< Accepts a client certificate, but does not require one.
+    demanding_server  ///< Requires a client certificate.
   };
   role is = role::client;
   tls_options files;
 };
 
-/// Puts TLS around streams, as one of the two ends.
+/// Wraps streams in TLS, as a client or as a server.
 class tls_wrapper {
  public:
   virtual ~tls_wrapper() = default;
-  /// @param name  of the other end: its certificate must have it; "": whatever it has.
+  /// The peer's certificate must match `name`. If `name` is empty, any name is accepted.
   [[nodiscard]] virtual std::shared_ptr<stream> wrap(std::shared_ptr<stream> plain, const std::string& name) = 0;
 
  protected:
@@ -37,9 +37,9 @@ class tls_wrapper {
 
 using tls_factory = std::shared_ptr<tls_wrapper> (*)(const tls_setup& how, scheduler& clock);
 
-/// Null where the component is not there.
+/// Returns null if the TLS component is neither linked nor loaded.
 [[nodiscard]] tls_factory find_tls() noexcept;
-/// Called by the component, or by who has loaded it.
+/// Called by the component, or by the code that has loaded it.
 void provide_tls(tls_factory how) noexcept;
 
 }  // namespace zkr::wire

@@ -10,7 +10,8 @@
 
 namespace zkr::wire {
 
-/// Appends jute values to a string that the caller owns: replies are encoded straight into the output of a connection.
+/// Appends jute values to a string that the caller owns, so that replies can be encoded straight into
+/// a connection's output.
 class writer {
  public:
   explicit writer(std::string& out) noexcept : out_(&out) {}
@@ -40,7 +41,7 @@ class writer {
   void acl(const acl_list& list);
   void raw(std::string_view bytes) { out_->append(bytes); }
 
-  /// Starts a frame: its length is filled in by `end_frame`, which takes what this returned.
+  /// Starts a frame. Pass the result to `end_frame`, which fills in the length.
   [[nodiscard]] std::size_t begin_frame() {
     const std::size_t start = out_->size();
     out_->append(4, '\0');

@@ -7,8 +7,9 @@
 
 namespace zkr::detail {
 
-/// Lives while this thread runs many handlers in a row. What each of them would do, a system call say, can be done once at its
-/// end. A handler may block, so the end may be far: who leaves something for it sets a timer, too.
+/// Marks a scope in which this thread runs many handlers in a row. Work that each handler would repeat, such as a
+/// system call, can be done once at the end of the scope. A handler may block and delay that end, so code that defers
+/// work must also set a timer.
 class batch {
  public:
   batch() noexcept : outer_(std::exchange(innermost(), this)) {}
@@ -19,7 +20,7 @@ class batch {
   batch(const batch&) = delete;
   batch& operator=(const batch&) = delete;
 
-  /// Of this thread; null where it has none.
+  /// The innermost batch of this thread, or null.
   [[nodiscard]] static batch* here() noexcept { return innermost(); }
   void at_end(unique_function<void()> work) { at_end_.push_back(std::move(work)); }
 

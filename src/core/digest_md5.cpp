@@ -28,7 +28,8 @@ std::string hex(std::string_view bytes) {
   return text;
 }
 
-// RFC 2831 2.1.2.1: what ISO 8859-1 can say goes into the hash in it, though it came in UTF-8. The rest stays.
+// RFC 2831 2.1.2.1 requires UTF-8 text to be hashed as ISO 8859-1 if all its characters fit. Other
+// text stays unchanged.
 std::string in_latin1(std::string_view utf8) {
   std::string text;
   for (std::size_t i = 0; i < utf8.size(); ++i) {
@@ -46,8 +47,8 @@ std::string in_latin1(std::string_view utf8) {
   return text;
 }
 
-/// key=value, … where a value may be quoted; RFC 2831 7.1. Like Java's: spaces may stand between all of them, the last
-/// of equal keys counts, what stands at the end without a value is passed over.
+/// Parses a list of key=value, where a value may be quoted (RFC 2831 7.1). As in Java, spaces may separate all tokens,
+/// the last of duplicate keys wins, and a trailing key without a value is ignored.
 class directive_reader {
  public:
   explicit directive_reader(std::string_view text) : rest_(text) {}
@@ -89,7 +90,7 @@ class directive_reader {
   std::optional<std::string> take_value() {
     if (!take('"')) {
       const std::string_view word = take_word(",");
-      // Empty is fine, but for the last.
+      // An unquoted value may be empty, except at the end of the text.
       return word.empty() && rest_.empty() ? std::nullopt : std::optional<std::string>(word);
     }
     std::string value;

@@ -19,11 +19,12 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// What waits for so long while nothing is begun is kept by code that blocks, or computes for long: another thread is worth it.
+// Start another thread if work is queued and no task has started for this long. The running tasks are then blocking or
+// computing for a long time.
 constexpr auto patience = 5ms;
-constexpr auto longest_rest = 200ms;  // of a thread that is not the last
+constexpr auto longest_rest = 200ms;  // the idle time after which an extra thread exits
 constexpr int least_looks = 4;
-constexpr int most_looks = 50;  // about what going to sleep and being woken would cost
+constexpr int most_looks = 50;  // spins that cost about as much as sleeping and being woken
 
 }  // namespace
 
@@ -32,15 +33,16 @@ class dispatch_threads::crew : public std::enable_shared_from_this<crew> {
   crew(scheduler& clock, std::string_view name, void (*begin)()) : clock_(clock), name_(name), begin_(begin) {}
 
   void execute(unique_function<void()> work) {
-    if (process_number() != process_) return;  // nobody is there to run it
+    if (process_number() != process_) return;  // a forked child has no threads to run it
     bool look = false;
-    std::shared_ptr<std::condition_variable> called;  // keeps the crew: the work may end it before it is told
+    // Keeps the pool alive, because the work may destroy it before the notification.
+    std::shared_ptr<std::condition_variable> called;
     {
       const std::scoped_lock lock(mutex_);
       waiting_.push(std::move(work));
       any_.store(true, std::memory_order_relaxed);
       if (!resting_.empty()) {
-        // Who rested last: so it is the same thread as long as one is enough, and the others end.
+        // Wake the thread that became idle last. One thread then does all the work if it can, and the others exit.
         resting_.back()->called = true;
         called = {shared_from_this(), &resting_.back()->changed};
         resting_.pop_back();
@@ -49,7 +51,7 @@ class dispatch_threads::crew : public std::enable_shared_from_this<crew> {
         look = true;
       }
     }
-    if (called) called->notify_one();  // without the mutex, which is the first thing that it wants
+    if (called) called->notify_one();  // outside the mutex, which the woken thread needs first
     if (look) look_later();
   }
 
@@ -58,7 +60,7 @@ class dispatch_threads::crew : public std::enable_shared_from_this<crew> {
     if (ending_) return;
     auto place = std::find_if(members_.begin(), members_.end(), [](const member& one) { return !one.there; });
     if (place == members_.end()) place = members_.emplace(members_.end());
-    if (place->thread.joinable()) place->thread.join();  // it has left, and locks nothing any more
+    if (place->thread.joinable()) place->thread.join();  // it has exited, and takes no more locks
     place->thread = start_thread(name_, [this, self = &*place] { run(*self); });
     place->there = true;
     ++count_;
@@ -70,7 +72,7 @@ class dispatch_threads::crew : public std::enable_shared_from_this<crew> {
       ending_ = true;
       for (member* const one : resting_) one->changed.notify_one();
     }
-    // Nobody comes in any more, so that the list stays as it is.
+    // No threads are added any more, so the list can be read without the mutex.
     for (auto& one : members_) {
       if (one.thread.joinable()) one.thread.join();
     }
@@ -86,7 +88,7 @@ class dispatch_threads::crew : public std::enable_shared_from_this<crew> {
   }
 
  private:
-  /// First in, first out, in one piece of memory that is used again.
+  /// A FIFO queue in one reused vector.
   class work_queue {
    public:
     void push(unique_function<void()> work) { all_.push_back(std::move(work)); }
@@ -96,8 +98,7 @@ class dispatch_threads::crew : public std::enable_shared_from_this<crew> {
         all_.clear();
         next_ = 0;
         if (all_.capacity() > most_room_kept) std::vector<unique_function<void()>>().swap(all_);
-      } else if (next_ >= most_room_kept &&
-                 2 * next_ >= all_.size()) {  // it is never empty: move what is left to its start
+      } else if (next_ >= most_room_kept && 2 * next_ >= all_.size()) {  // the queue never drains, so compact it
         all_.erase(all_.begin(), all_.begin() + static_cast<std::ptrdiff_t>(std::exchange(next_, 0)));
       }
       return first;
@@ -105,7 +106,7 @@ class dispatch_threads::crew : public std::enable_shared_from_this<crew> {
     [[nodiscard]] std::size_t size() const noexcept { return all_.size() - next_; }
 
    private:
-    static constexpr std::size_t most_room_kept = 1024;  // pieces of work; more is given back after a flood
+    static constexpr std::size_t most_room_kept = 1024;  // tasks; a larger capacity is freed after a burst
     std::vector<unique_function<void()>> all_;
     std::size_t next_ = 0;
   };
@@ -113,7 +114,7 @@ class dispatch_threads::crew : public std::enable_shared_from_this<crew> {
   struct member {
     std::condition_variable changed;
     std::thread thread;
-    bool called = false;  // by whoever has taken it out of resting_
+    bool called = false;  // set by the thread that removes it from resting_
     bool there = false;
   };
 
@@ -138,7 +139,8 @@ class dispatch_threads::crew : public std::enable_shared_from_this<crew> {
     }
   }
 
-  /// Looks for more work a little before it sleeps: as long as that was worth it the last times.
+  /// Spins briefly for more work before sleeping. The number of spins grows after a success, and shrinks
+  /// after a failure.
   void look_for_work(int& looks) const {
     for (int i = 0; i < looks; ++i) {
       if (any_.load(std::memory_order_relaxed)) {
@@ -150,7 +152,7 @@ class dispatch_threads::crew : public std::enable_shared_from_this<crew> {
     looks = std::max(looks / 2, least_looks);
   }
 
-  /// @return false: another rests too, and this one was not needed.
+  /// Sleeps until there is work. Returns false if the thread should exit, because it timed out as an extra idle thread.
   bool rest(member& self, std::unique_lock<std::mutex>& lock) {
     const bool alone = resting_.empty();
     self.called = false;
@@ -165,7 +167,7 @@ class dispatch_threads::crew : public std::enable_shared_from_this<crew> {
     return false;
   }
 
-  /// The last thing that a thread does here. Its stack is freed by the next one that leaves, or comes.
+  /// A thread's last step. The next thread that exits or starts joins it, which frees its stack.
   void leave(member& self, std::unique_lock<std::mutex>& lock) {
     std::vector<std::thread> left;
     for (auto& one : members_) {
@@ -183,7 +185,7 @@ class dispatch_threads::crew : public std::enable_shared_from_this<crew> {
     });
   }
 
-  /// On the clock's thread: whether anything was begun since the last look.
+  /// Runs on the clock's thread. Adds threads if no task has started since the last check.
   void look_after() {
     std::size_t wanted = 0;
     {
@@ -192,12 +194,12 @@ class dispatch_threads::crew : public std::enable_shared_from_this<crew> {
         watched_ = false;
         return;
       }
-      // Twice as many each time, at most: where it is the machine that is slow, more threads are no help.
+      // At most double the number of threads, because more threads do not help if the machine itself is slow.
       if (std::exchange(begun_before_, begun_) == begun_) wanted = std::min(waiting_.size(), count_);
     }
     try {
       for (std::size_t i = 0; i < wanted; ++i) add_thread();
-    } catch (const std::system_error&) {  // there can be no more now: the next look tries again
+    } catch (const std::system_error&) {  // no thread can be created now; the next check retries
     }
     look_later();
   }
@@ -206,17 +208,17 @@ class dispatch_threads::crew : public std::enable_shared_from_this<crew> {
   scheduler& clock_;
   const std::string name_;
   void (*const begin_)();
-  std::atomic<bool> any_ = false;  // a hint: something waits
+  std::atomic<bool> any_ = false;  // a hint that work is queued
   mutable std::mutex mutex_;
   // All guarded by mutex_.
   work_queue waiting_;
   std::uint64_t begun_ = 0;
-  std::uint64_t begun_before_ = 0;  // at the last look
-  bool watched_ = false;            // a look is due
+  std::uint64_t begun_before_ = 0;  // the value of begun_ at the last check
+  bool watched_ = false;            // a check is scheduled
   bool ending_ = false;
-  std::list<member> members_;  // places: a thread that ends leaves its own to a later one
+  std::list<member> members_;  // slots, which later threads reuse
   std::vector<member*> resting_;
-  std::size_t count_ = 0;  // of those that are there
+  std::size_t count_ = 0;  // the number of live threads
 };
 
 dispatch_threads::dispatch_threads(scheduler& clock, std::string_view thread_name, void (*begin)())

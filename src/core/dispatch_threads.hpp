@@ -8,22 +8,22 @@
 
 namespace zkr::detail {
 
-/// Threads for code that may block: one, and more only while what runs keeps all that there are from what waits. Those that
-/// have nothing to do for a while end, but for the last. Work starts in the order of its arrival.
+/// A thread pool for code that may block. It has one thread, and adds more only while all threads are busy and queued
+/// work is not starting. Idle threads exit after a while, except for the last. Work starts in FIFO order.
 ///
-/// Destroying it runs what waits, then ends the threads; never destroy it from one of them. In a forked child it
-/// drops what it is given; there it must not be destroyed.
+/// The destructor runs the queued work and joins the threads, so never destroy the pool from one of them. In a forked
+/// child, the pool drops all work and must not be destroyed.
 class dispatch_threads final : public executor {
  public:
-  /// @param clock  looks whether work gets on; outlives this.
-  /// @param begin  is called first on every thread.
+  /// @param clock  Runs the check for stalled work. It must outlive the pool.
+  /// @param begin  Is called at the start of every thread.
   dispatch_threads(scheduler& clock, std::string_view thread_name, void (*begin)());
   ~dispatch_threads() override;
   dispatch_threads(const dispatch_threads&) = delete;
   dispatch_threads& operator=(const dispatch_threads&) = delete;
 
   void execute(unique_function<void()> work) override;
-  /// Ends the threads ahead of the destructor.
+  /// Joins the threads before the destructor would.
   void end();
   [[nodiscard]] bool on_thread() const noexcept;
   [[nodiscard]] std::size_t count() const;

@@ -17,7 +17,7 @@ struct unit {
 // Largest first.
 constexpr std::array units{unit{"h", 3'600'000'000'000}, unit{"m", 60'000'000'000}, unit{"s", 1'000'000'000},
                            unit{"ms", 1'000'000},        unit{"us", 1'000},         unit{"ns", 1}};
-// It is only parsed, because earlier releases must be able to read the durations that this one writes.
+// Days are parsed but never written, because earlier releases must be able to read the durations that this one writes.
 constexpr unit day_unit{"d", 86'400'000'000'000};
 
 }  // namespace
@@ -25,7 +25,7 @@ constexpr unit day_unit{"d", 86'400'000'000'000};
 std::optional<duration> parse_duration(std::string_view text) {
   std::int64_t number = 0;
   const auto* end = text.data() + text.size();
-  if (text.empty() || text.front() < '0' || text.front() > '9') return std::nullopt;  // from_chars takes "-1"
+  if (text.empty() || text.front() < '0' || text.front() > '9') return std::nullopt;  // from_chars accepts "-1"
   const auto [rest, problem] = std::from_chars(text.data(), end, number);
   if (problem != std::errc()) return std::nullopt;
   const std::string_view name(rest, static_cast<std::size_t>(end - rest));

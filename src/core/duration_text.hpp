@@ -9,11 +9,11 @@
 
 namespace zkr::detail {
 
-/// A whole number with its unit, without spaces: "500ms", "10s", "2m", "1h", "7d" (also ns, us). Unset: it is none, or is too
-/// large for a `duration`.
+/// Parses an integer with a unit and no spaces: "500ms", "10s", "2m", "1h", "7d" (also ns and us). Returns nothing if
+/// the text is malformed or too large for a `duration`.
 [[nodiscard]] std::optional<duration> parse_duration(std::string_view text);
 
-/// As people write it, in its largest exact unit: "10s", "1500ms", "0s".
+/// Formats a duration in the largest unit that is exact: "10s", "1500ms", "0s".
 [[nodiscard]] std::string format_duration(duration span);
 
 /// Formats milliseconds since 1970 as "2026-01-31T23:59:59.999Z", or as a number with "ms" if they are more than 10,000 years.

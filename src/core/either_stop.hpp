@@ -16,7 +16,7 @@ class either_stop {
  private:
   struct forward {
     std::stop_source to;
-    // The copy outlives this object, which a callback of the source may destroy.
+    // Use a copy of the source, because one of its callbacks may destroy this object.
     void operator()() const noexcept { std::stop_source(to).request_stop(); }
   };
 

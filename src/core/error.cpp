@@ -15,7 +15,7 @@ struct meaning {
   family kind;
 };
 
-// The one table that says what codes mean.
+// The only table that defines the name, text and exception family of each code.
 constexpr std::array meanings{
     meaning{errc::ok, "ok", "no error", family::node},
     meaning{errc::system_error, "system_error", "the server failed internally", family::node},

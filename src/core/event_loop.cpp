@@ -35,7 +35,7 @@ struct event_loop::impl {
   asio::posix::stream_descriptor alarm{loop};
   std::mutex mutex;
   timer_queue<> queue;             // guarded by mutex
-  time_point armed = no_deadline;  // guarded by mutex: when the timerfd goes off
+  time_point armed = no_deadline;  // guarded by mutex; when the timerfd fires
 
   impl() {
     const int fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
@@ -45,7 +45,8 @@ struct event_loop::impl {
     alarm.assign(fd);
   }
 
-  /// A forked child has the descriptors, but not the thread: what it sets or wakes would be its parent's.
+  /// A forked child shares the descriptors but has no loop thread, so it would set its parent's timer or
+  /// wake its parent.
   [[nodiscard]] bool takes_work() const noexcept { return process_number() == process && !finished; }
 
   // With the mutex held. An alarm that is too early stays, because run_due() then sets the next one. Most timers are
@@ -54,7 +55,7 @@ struct event_loop::impl {
     const auto next = queue.next().value_or(no_deadline);
     if (next >= armed) return;
     armed = next;
-    // A time of zero would disarm it; a time that has passed goes off at once.
+    // A time of zero would disarm the timerfd. A time in the past fires immediately.
     const auto since_boot = std::max(next.time_since_epoch(), duration(1));
     const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(since_boot);
     itimerspec spec{};
@@ -73,14 +74,14 @@ struct event_loop::impl {
     });
   }
 
-  // One at a time, with the sockets' work in between.
+  // Runs one timer at a time, so that socket handlers can run in between.
   void run_due() {
     unique_function<void()> work;
     {
       const std::scoped_lock lock(mutex);
       work = queue.pop_due(boot_clock::now());
       if (!work) {
-        armed = no_deadline;  // it has gone off
+        armed = no_deadline;  // the timerfd has fired
         arm();
         return;
       }

@@ -13,9 +13,9 @@ class io_context;
 
 namespace zkr::detail {
 
-/// Timers, posted work and sockets of one thread: the one that calls `run`. Its time is CLOCK_BOOTTIME.
+/// Runs timers, posted work and socket handlers on the thread that calls `run`. Its clock is CLOCK_BOOTTIME.
 ///
-/// In a forked child it does nothing; there it must not be destroyed.
+/// In a forked child it does nothing, and must not be destroyed.
 class event_loop : public scheduler {
  public:
   /// Throws `std::system_error` if the process has no file descriptors left.
@@ -24,16 +24,16 @@ class event_loop : public scheduler {
   event_loop(const event_loop&) = delete;
   event_loop& operator=(const event_loop&) = delete;
 
-  /// Runs until `stop`. What was posted before is run first.
+  /// Runs until `stop`. Work that was posted earlier runs first.
   void run();
-  /// Ends `run` after the piece of work that runs at that moment; what waits is dropped. @par Threads  any.
+  /// Makes `run` return after the current task, without running the queued work. It is thread-safe.
   void stop() noexcept;
 
   [[nodiscard]] time_point now() const noexcept override { return boot_clock::now(); }
   timer schedule(time_point at, unique_function<void()> work) override;
   bool cancel(timer which) noexcept override;
   void post(unique_function<void()> work) override;
-  /// For sockets whose work runs on this thread.
+  /// The context for sockets whose handlers run on this thread.
   [[nodiscard]] zkr_asio::io_context& context() noexcept;
 
  protected:
@@ -45,9 +45,9 @@ class event_loop : public scheduler {
   std::unique_ptr<impl> impl_;
 };
 
-/// The production scheduler: a loop with a named thread of its own, which has all asynchronous signals blocked.
+/// The production scheduler: an event loop on its own named thread, which blocks all asynchronous signals.
 ///
-/// Destroying it ends the thread. Never destroy it from there.
+/// The destructor joins the thread, so never destroy the scheduler on that thread.
 class boot_scheduler final : public event_loop {
  public:
   /// @param thread_name  at most 15 characters.
@@ -57,7 +57,7 @@ class boot_scheduler final : public event_loop {
   boot_scheduler& operator=(const boot_scheduler&) = delete;
 
   [[nodiscard]] bool on_thread() const noexcept { return thread_.get_id() == std::this_thread::get_id(); }
-  /// Ends the thread ahead of the destructor. The scheduler then drops all work.
+  /// Joins the thread before the destructor would. The scheduler then drops all work.
   void end();
 
  private:

@@ -78,7 +78,8 @@ void after_fork_in_child() noexcept {
   errno = saved;
 }
 
-// The loader runs this. If a first call did, a fork during that call would leave a child that waits for its end.
+// Registered at load time. With lazy registration, a fork during the first call would leave the child waiting for
+// that call forever.
 [[maybe_unused]] const int fork_handlers = ::pthread_atfork(before_fork, after_fork_in_parent, after_fork_in_child);
 
 }  // namespace

@@ -2,8 +2,9 @@
 
 #include <memory>
 
-// A forked child inherits nothing that is alive. fork.cpp has the library's only fork handlers. They take the descriptors
-// below away from the child, and change the number on which the types of zkrecipes/process_local.hpp rely.
+// Keeps a forked child from using its parent's live resources. fork.cpp has the library's only fork handlers.
+// In the child, they close or replace every `local_descriptor`, and change the process number on which the
+// types of zkrecipes/process_local.hpp rely.
 namespace zkr::detail {
 
 /// Makes `fork` wait while this object exists. It delays no other call.

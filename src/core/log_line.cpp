@@ -37,11 +37,11 @@ std::string log_value(std::string_view text) {
 }
 
 bool write_to_stderr(std::string line) {
-  // What poll promises of a pipe.
+  // A successful poll guarantees room for only PIPE_BUF bytes in a pipe.
   if (line.size() > PIPE_BUF) line.replace(PIPE_BUF - 1, std::string::npos, "\n");
   pollfd out{STDERR_FILENO, POLLOUT, 0};
   if (::poll(&out, 1, 0) == 0) return false;
-  const signals_blocked during_write;  // A terminal does not even send SIGTTOU then.
+  const signals_blocked during_write;  // This also keeps a terminal from sending SIGTTOU.
   sigset_t earlier;
   ::sigpending(&earlier);
   if (::write(STDERR_FILENO, line.data(), line.size()) >= 0 || (errno != EPIPE && errno != EFBIG)) return true;

@@ -13,7 +13,7 @@ struct character {
   std::size_t bytes;
 };
 
-/// The UTF-8 character at the start of `text`; nullopt where it is not well-formed (overlong forms included).
+/// Decodes the UTF-8 character at the start of `text`. Returns nullopt if it is malformed or overlong.
 std::optional<character> decode(std::string_view text) noexcept {
   const auto lead = static_cast<unsigned char>(text.front());
   if (lead < 0x80) return character{lead, 1};
@@ -41,7 +41,7 @@ constexpr auto plain_bytes = [] {
   return plain;
 }();
 
-/// As rfind('/'), which compares one byte at a time.
+/// A faster rfind('/'), which would compare one byte at a time.
 std::size_t last_separator(std::string_view path) noexcept {
   const auto* const found = path.empty() ? nullptr : static_cast<const char*>(memrchr(path.data(), '/', path.size()));
   return found == nullptr ? std::string_view::npos : static_cast<std::size_t>(found - path.data());

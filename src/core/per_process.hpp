@@ -6,8 +6,8 @@
 
 namespace zkr::detail {
 
-/// One T a process. A forked child begins with a fresh one: a lock in its parent's may be held by a thread that the child does
-/// not have. Never destroyed, for threads may use it while the process exits.
+/// One T per process. A forked child starts with a new T, because a lock in its parent's T may be held by a thread that
+/// the child does not have. The T is never destroyed, because threads may use it while the process exits.
 template <typename T>
 class per_process {
  public:
@@ -23,13 +23,13 @@ class per_process {
  private:
   struct entry {
     const unsigned process;
-    entry* const parents;  ///< So that leak checkers see who has it.
+    entry* const parents;  ///< Keeps the parent's entry reachable, so that leak checkers do not report it.
     T value;
   };
   std::atomic<entry*> newest_ = nullptr;
 };
 
-/// A value that each thread has: a forked child's thread begins anew with `T()`.
+/// A value for a thread_local variable that is reset to `T()` in a forked child.
 template <typename T>
 class per_thread {
  public:
@@ -42,7 +42,7 @@ class per_thread {
   }
 
  private:
-  unsigned process_ = 0;  // so that nothing has to run before its first use
+  unsigned process_ = 0;  // a constant, so that no initializer has to run before the first use
   T value_{};
 };
 

@@ -4,7 +4,7 @@
 
 namespace zkr::detail {
 
-/// One breath of a thread that waits without sleeping.
+/// Tells the CPU that this thread is spinning.
 inline void relax() noexcept {
 #if defined(__x86_64__)
   __builtin_ia32_pause();
@@ -13,8 +13,9 @@ inline void relax() noexcept {
 #endif
 }
 
-/// A mutex whose sections take less than a sleep does: whoever finds it locked looks again a few times first. In a batch of
-/// requests that one thread submits while another takes the replies, half of all calls would sleep otherwise.
+/// A mutex for critical sections that are shorter than a sleep. A thread that finds it locked spins briefly before
+/// it blocks. Otherwise half of all calls would sleep when one thread submits a batch of requests while another
+/// takes the replies.
 class spinning_mutex {
  public:
   void lock() {

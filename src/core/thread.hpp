@@ -8,10 +8,12 @@
 
 namespace zkr::detail {
 
-/// Starts a thread that bears `name` (cut to 15 characters) and blocks all asynchronous signals, so that handlers run elsewhere.
+/// Starts a thread called `name` (truncated to 15 characters). It blocks all asynchronous signals, so that signal
+/// handlers run on other threads.
 [[nodiscard]] std::thread start_thread(std::string_view name, unique_function<void()> body);
 
-/// Blocks all asynchronous signals of this thread while it lives: threads that a C library starts meanwhile inherit the mask.
+/// Blocks all asynchronous signals on this thread until the end of the scope. Threads that a C library starts meanwhile
+/// inherit the mask.
 class signals_blocked {
  public:
   signals_blocked() noexcept;

@@ -9,10 +9,10 @@
 
 namespace zkr::detail {
 
-/// Work in order of its time, and of its arrival where times are equal. Not synchronised.
+/// A priority queue of work, ordered by time and then by arrival. It is not thread-safe.
 ///
-/// A heap of small entries that refer to slots; a slot keeps the work and knows the place of its entry, so that work can be
-/// taken back. Both keep their room: nothing is allocated once as much work has waited at a time.
+/// A heap of small entries refers to slots. A slot holds the work and the position of its entry, so that work can be
+/// cancelled. Both vectors keep their capacity, so `add` allocates only when the queue reaches a new maximum size.
 template <typename Work = unique_function<void()>>
 class timer_queue {
  public:
@@ -24,13 +24,14 @@ class timer_queue {
     heap_.emplace_back();
     const auto which = free_;
     auto& one = slots_[which];
-    free_ = one.place;  // the next free one
+    free_ = one.place;  // the next free slot
     one.work = std::move(work);
     rise(heap_.size() - 1, {at, ++arrivals_, which});
     return scheduler::timer{one.generation} << half | (which + 1);
   }
 
-  /// The work taken back, so that it is destroyed where the caller likes; empty where it is not there any more.
+  /// Removes and returns the work, so that the caller chooses where it is destroyed. The result is empty if the
+  /// work is gone.
   Work take(scheduler::timer id) noexcept {
     const auto which = static_cast<std::uint32_t>(id) - 1;
     if (which >= slots_.size() || slots_[which].generation != id >> half) return {};
@@ -41,7 +42,7 @@ class timer_queue {
     return heap_.empty() ? std::nullopt : std::optional(heap_.front().at);
   }
 
-  /// The first piece of work that is due at `now`, or nothing.
+  /// Removes and returns the earliest work that is due at `now`, or an empty value.
   Work pop_due(time_point now) noexcept {
     if (heap_.empty() || heap_.front().at > now) return {};
     return remove(heap_.front().slot);
@@ -51,12 +52,12 @@ class timer_queue {
 
  private:
   static constexpr auto none = std::numeric_limits<std::uint32_t>::max();
-  static constexpr unsigned half = 32;  // bits of a timer's number: the slot's generation, its number + 1
+  static constexpr unsigned half = 32;  // a timer ID has the slot's generation above its index + 1
 
   struct slot {
     Work work = {};
-    std::uint32_t place = none;    // of its entry in the heap; of a free slot, the next free one
-    std::uint32_t generation = 0;  // counts what has had the slot: an old number finds nothing
+    std::uint32_t place = none;    // its entry's index in the heap, or the next free slot if it is free
+    std::uint32_t generation = 0;  // incremented for each reuse, so that a stale ID finds nothing
   };
   struct entry {
     time_point at;
@@ -91,7 +92,7 @@ class timer_queue {
     heap_[place] = one;
     slots_[one.slot].place = static_cast<std::uint32_t>(place);
   }
-  /// Finds the place of `one`, from `hole` upwards.
+  /// Sifts `one` up from `hole` to its position in the heap.
   void rise(std::size_t hole, const entry& one) noexcept {
     while (hole > 0) {
       const auto above = (hole - 1) / 2;
@@ -101,7 +102,7 @@ class timer_queue {
     }
     put(hole, one);
   }
-  /// And downwards.
+  /// Sifts `one` down from `hole` to its position in the heap.
   void sink(std::size_t hole, const entry& one) noexcept {
     for (;;) {
       auto below = hole * 2 + 1;

@@ -8,7 +8,8 @@
 
 namespace zkr::detail {
 
-/// Whoever work belongs to, where that may be stopped: decides what becomes of the work when its time has come.
+/// The owner of scheduled work, such as a simulated process that can be paused. It decides what happens to work
+/// that is due.
 struct work_owner {
   virtual ~work_owner() = default;
   virtual void run(unique_function<void()>& work) = 0;
@@ -19,8 +20,8 @@ struct work_owner {
   work_owner& operator=(const work_owner&) = default;
 };
 
-/// The scheduler of simulations: time stands still while work runs, and jumps to the next piece of work after it. One
-/// thread only.
+/// The scheduler of simulations. Time does not advance while work runs, and then jumps to the next work. It
+/// is not thread-safe.
 class virtual_scheduler final : public scheduler {
  public:
   explicit virtual_scheduler(time_point start = time_point(std::chrono::hours(1))) : now_(start) {}
@@ -31,7 +32,7 @@ class virtual_scheduler final : public scheduler {
     return queue_.add(std::max(at, now_), {std::move(work), std::move(of)});
   }
   bool cancel(timer which) noexcept override { return static_cast<bool>(queue_.take(which)); }
-  /// What cancel() does, too late: as if the timer had gone off just before, it runs, and takes `delay` to begin.
+  /// Simulates a cancel() that comes just after the timer has fired. The work still runs, after `delay`.
   void cancel_late(timer which, duration delay) {
     if (auto work = queue_.take(which)) queue_.add(now_ + delay, std::move(work));
   }
@@ -40,7 +41,7 @@ class virtual_scheduler final : public scheduler {
     (void)schedule(now_, std::move(work), std::move(of));
   }
 
-  /// Runs the next piece of work that is due until `limit`, moving time there. @return false where there is none.
+  /// Advances the time to the next work and runs it. Returns false if no work is due by `limit`.
   bool run_one(time_point limit = no_deadline) {
     const auto next = queue_.next();
     if (!next || *next > limit) return false;
@@ -48,14 +49,14 @@ class virtual_scheduler final : public scheduler {
     if (auto work = queue_.pop_due(now_)) work();
     return true;
   }
-  /// Runs everything that is due until `limit`; then it is `limit`.
+  /// Runs all work that is due by `limit`, and advances the time to `limit`.
   void run_until(time_point limit) {
     while (run_one(limit)) {
     }
     now_ = std::max(now_, limit);
   }
   void run_for(duration span) { run_until(now_ + span); }
-  /// Drops all work, also what is added while work is dropped.
+  /// Drops all work, including work that the destructors of dropped work add.
   void drop_all() {
     while (queue_.pop_due(no_deadline)) {
     }

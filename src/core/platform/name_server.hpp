@@ -11,11 +11,11 @@
 // defines many macros.
 namespace zkr::platform {
 
-/// Whether an outage of DNS is the reason why getaddrinfo() has just called `host` unknown. It blocks.
+/// Whether a DNS outage is the reason why getaddrinfo() has just reported `host` as unknown. It blocks.
 ///
-/// glibc hides an outage in two ways. It returns the verdict of the last source in nsswitch.conf, which may follow
-/// `dns`. And it prefers the verdict on the name as typed, or an empty answer, to the failure of a search domain.
-/// musl hides nothing, because it has no such sources, and returns EAI_AGAIN at the first name that fails.
+/// glibc hides an outage in two ways. It returns the result of the last source in nsswitch.conf, which may follow
+/// `dns`. It also prefers the result for the name as typed, or an empty answer, to the failure of a search domain. musl
+/// hides nothing, because it has no such sources, and returns EAI_AGAIN at the first name that fails.
 [[nodiscard]] inline bool dns_has_failed([[maybe_unused]] const std::string& host) {
 #ifdef __GLIBC__
   const auto fails = [](const std::string& name) {

@@ -10,10 +10,10 @@
 
 namespace zkr::testing {
 
-/// Numbers sequential znodes as Apache ZooKeeper does near the end of a counter.
+/// Numbers sequential znodes as Apache ZooKeeper does when a counter reaches its maximum.
 ///
-/// Apache takes the number from the parent as pending transactions will leave it, where the counter overflows. The stored
-/// counter never goes down, so it stays at its largest value, and each burst of creates starts from there again.
+/// Apache takes the number from the parent's pending state, which includes uncommitted transactions and can overflow.
+/// The stored counter never decreases, so it stays at its maximum, and each burst of creates starts from there again.
 class sim_counters {
  public:
   explicit sim_counters(std::int32_t first) noexcept : first_(first) {}

@@ -11,7 +11,7 @@ using role = sim_member::role;
 
 namespace {
 
-// Measured with Apache ZooKeeper 3.8: 0.3 to 0.5 s from the end of a leader to the next one's first write.
+// Measured with Apache ZooKeeper 3.8: 0.3 to 0.5 s from a leader's failure to the next leader's first write.
 constexpr duration quiet_time = std::chrono::milliseconds(200);
 constexpr duration most_hesitation = std::chrono::milliseconds(100);
 constexpr duration between_attempts = std::chrono::milliseconds(50);
@@ -80,9 +80,9 @@ void sim_ensemble::find_master(sim_member& observer) {
   observer.later(world_.clock.now() + between_attempts, [this, &observer] { find_master(observer); });
 }
 
-// Follows a leader that is there and not behind; becomes one where it has the best history of a majority that looks for
-// one. Between its election and its first follower's acknowledgement a leader may have been overtaken: its followers-to-be
-// have followed another in the meantime and hold what that one has committed.
+// One election attempt. The server follows a reachable leader that is not behind it. Otherwise it becomes the leader if
+// it has the best history in a quorum of looking servers. A new leader can be overtaken before its first follower
+// acknowledges it, because its voters may meanwhile follow another leader and hold what that one has committed.
 void sim_ensemble::try_once(sim_member& who) {
   if (has_master(who.id())) return find_master(who);
   const auto history = [](const sim_member& of) { return std::pair(of.epoch(), of.last_zxid()); };

@@ -10,18 +10,18 @@
 
 namespace zkr::testing {
 
-/// An ensemble as its clients can observe it: members that apply the same log, each in its time, and leaders that come
-/// and go. Who leads is decided here, by what each member can reach, and not by a protocol between them.
+/// Models an ensemble as its clients can observe it. The servers apply the same log, each at its own pace, and leaders
+/// come and go. This class picks the leader from what each server can reach. There is no election protocol.
 class sim_ensemble final : public sim_quorum {
  public:
-  /// @param has_output  called with the member that has something to send.
+  /// `has_output` is called with the index of a server that has something to send.
   sim_ensemble(sim_world& world, settings rules, std::function<void(std::size_t)> has_output);
 
   [[nodiscard]] sim_member& member(std::size_t which) { return *members_.at(which); }
   [[nodiscard]] sim_wires& wires() noexcept override { return wires_; }
-  /// The leader of the newest epoch that serves.
+  /// The serving leader with the newest epoch, if there is one.
   [[nodiscard]] std::optional<std::size_t> leader() const;
-  /// The member that has applied most.
+  /// The server that has applied the most transactions.
   [[nodiscard]] const sim_member& foremost() const;
 
   /// Requests wait in the leader's queue for this long from now on, while handshakes overtake them.
@@ -40,7 +40,8 @@ class sim_ensemble final : public sim_quorum {
 
   std::vector<sim_log> snapshots_;
   sim_wires wires_;
-  std::vector<std::unique_ptr<sim_member>> members_;  // which hang up when they go
+  // Declared last, because they use the wires to hang up when they are destroyed.
+  std::vector<std::unique_ptr<sim_member>> members_;
 };
 
 }  // namespace zkr::testing

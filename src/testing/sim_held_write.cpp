@@ -57,12 +57,13 @@ void held_write::hold(std::size_t server) {
   followed_ = ensemble_.member(server).followed();
   ensemble_.wires().stall(stalled_, followed_);
   if (!options_.steered) return;
-  // An observer and its follower are one owner, so they need no abandoned handshake.
+  // An observer and its follower count as the same session owner, so no abandoned handshake is needed.
   process_.host().detours =
       ensemble_.has_master(server) ? std::vector{followed_} : std::vector{server, healthy_server()};
 }
 
-// A follower is better than the leader, because it can hold another write, and does not check the owner of a reader.
+// Prefers a follower to the leader, because a follower can hold another write, and does not check session
+// ownership for reads.
 std::size_t held_write::healthy_server() const {
   for (std::size_t i = 0; i < ensemble_.size(); ++i) {
     if (i != followed_ && ensemble_.votes(i) && ensemble_.member(i).serves() && ensemble_.wires().joined(i, followed_))

@@ -24,10 +24,10 @@ struct held_write_options {
   std::optional<std::size_t> release_after = std::nullopt;
 };
 
-/// Stalls the link from a follower or an observer towards the leader, just before it forwards a write of one process.
+/// Stalls the link from a follower or an observer to the leader, just before it forwards a write of one process.
 ///
-/// A transaction that only checks is no write here. Writes that the process sends directly to the leader pass. A stall of more
-/// than `syncLimit` ticks loses the write.
+/// A transaction that only checks does not count as a write. Writes that the process sends directly to the leader pass.
+/// A stall of more than `syncLimit` ticks loses the write.
 class held_write {
  public:
   held_write(simulation::process& of, held_write_options options);

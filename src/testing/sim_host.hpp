@@ -12,24 +12,24 @@
 
 namespace zkr::testing {
 
-/// A process as its network and its clock know it.
+/// The state of a simulated process that the network and the clock need.
 struct sim_host final : detail::work_owner {
-  /// What a link to one server loses.
+  /// The faults on the link to one server.
   struct losses {
     bool to_server = false;
     bool to_client = false;
-    bool refused = false;  ///< No loss: new connections are closed at once.
+    bool refused = false;  ///< New connections are closed immediately, but nothing is lost.
   };
 
   /// Sees a frame just before its server does. If it returns true, the connection breaks after that frame.
   using tap = std::function<bool(std::size_t server, std::string_view frame, bool is_handshake)>;
 
   bool dead = false;
-  bool paused = false;  ///< Nothing of it runs; what it has to do waits in `held`, what arrives in the network.
-  bool cut = false;     ///< From all servers.
-  std::vector<losses> cuts = {};          ///< By server.
-  std::vector<std::size_t> servers = {};  ///< Those that its clients connect to.
-  double clock_rate = 1;                  ///< Of its clock, to the world's.
+  bool paused = false;  ///< Nothing runs. Its work waits in `held`, and its incoming messages wait in the network.
+  bool cut = false;     ///< Partitioned from all servers.
+  std::vector<losses> cuts = {};          ///< Indexed by server.
+  std::vector<std::size_t> servers = {};  ///< The servers that its clients connect to.
+  double clock_rate = 1;                  ///< The rate of its clock relative to the simulation's.
   duration wall_offset = {};              ///< How far its wall clock is ahead of the true time.
   std::vector<unique_function<void()>> held = {};
   std::optional<std::size_t> lose_request_after = std::nullopt;  ///< How many requests pass before one is lost.

@@ -18,7 +18,7 @@ class nobody final : public backend::change_sink {
   void data_changed(std::string_view, backend::acl_id) override {}
 };
 
-/// Apache ZooKeeper checks the owner for each operation, so it does not for an empty transaction.
+/// Apache ZooKeeper checks the session's owner for each operation, so an empty multi is never checked.
 bool needs_owner(std::string_view request) {
   wire::reader body(request);
   const auto type = wire::read_request_header(body).type;
@@ -50,8 +50,8 @@ void sim_leader::send(std::size_t member, sim_message what) {
   of_.wires().send(self_.id(), to->second.via, std::move(what));
 }
 
-// A new epoch begins with a majority that follows: who takes over the history of a leader that has none may outrank, in the
-// next election, what another leader has committed meanwhile.
+// Accepts a follower, but sends the history only once a quorum follows. A server that adopted the new epoch from a
+// leader without a quorum could win the next election, although it lacks what another leader has committed meanwhile.
 void sim_leader::take(std::size_t member, std::size_t via, std::uint64_t stream) {
   followers_[member] = {.stream = stream, .via = via, .last_tick = half_ticks_ / 2, .waits_since = world_.clock.now()};
   const auto voters =
@@ -100,7 +100,8 @@ bool sim_leader::has_quorum() const noexcept {
   return static_cast<std::size_t>(with) + 1 >= of_.majority();
 }
 
-// Twice a tick: pings all, and drops who is silent or far behind; once a tick, steps down without a majority.
+// Twice per tick, pings all followers and drops those that are silent or far behind. Once per tick, steps down if there
+// is no quorum.
 void sim_leader::loop() {
   self_.later(world_.clock.now() + world_.rules.tick_time / 2, [this] {
     const bool looks = ++half_ticks_ % 2 == 0;
@@ -119,7 +120,8 @@ void sim_leader::loop() {
   });
 }
 
-// A majority has the leader's history: it is committed, and the leader serves. Sessions begin their time anew.
+// A quorum has the leader's history, so the history is committed and the leader starts serving. All
+// session timeouts restart.
 void sim_leader::establish() {
   established_ = true;
   backend::database state;
@@ -234,7 +236,7 @@ void sim_leader::decide(std::size_t member, backend::connection_id from, const s
   publish();
 }
 
-// The session has ended, or moved to another server.
+// Rejects a request whose session has expired or moved to another server.
 void sim_leader::refuse(std::size_t member, backend::connection_id from, const std::string& frame) {
   const auto session = desks_.at({member, from}).session;
   wire::reader body(frame);
@@ -308,7 +310,7 @@ void sim_leader::arm_expiry() {
   }
 }
 
-// The sessions of a bucket are marked at once, and closed one after the other, behind requests that are there already.
+// Marks all sessions of a bucket at once, and closes them one by one, after the requests that have already arrived.
 void sim_leader::end_sessions() {
   constexpr duration most_for_one = std::chrono::microseconds(200);
   auto when = world_.clock.now();
@@ -317,7 +319,7 @@ void sim_leader::end_sessions() {
     when += world_.between(duration(1), most_for_one);
     self_.later(when, [this, one] { expire(one); });
   }
-  desk_->tick(world_.instant_of(self_.id()));  // containers and nodes with a time to live
+  desk_->tick(world_.instant_of(self_.id()));  // reaps containers and TTL znodes
   publish();
   of_.has_output(self_.id());
 }
@@ -327,7 +329,7 @@ void sim_leader::end_sessions() {
 void sim_leader::publish() {
   for (auto& entry : std::exchange(fresh_, {})) {
     for (auto& [id, one] : followers_) {
-      if (!one.has_history) continue;  // it will come with that
+      if (!one.has_history) continue;  // the history will include this entry
       if (one.acked >= self_.last_zxid()) one.waits_since = world_.clock.now();
       send(id, {.what = kind::proposal, .entry = entry});
     }
@@ -337,7 +339,7 @@ void sim_leader::publish() {
   advance();
 }
 
-// Commits what a majority has, in order, and answers the syncs that waited for it.
+// Commits the transactions that a quorum has, in order, and answers the syncs that were waiting for them.
 void sim_leader::advance() {
   if (!established_) return;
   std::vector<std::int64_t> have{self_.last_zxid()};

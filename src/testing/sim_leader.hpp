@@ -11,7 +11,7 @@
 
 namespace zkr::testing {
 
-/// The part of sim_member that its leadership uses.
+/// The part of sim_member that sim_leader uses.
 class sim_leader_host : public sim_server {
  public:
   [[nodiscard]] virtual std::size_t id() const noexcept = 0;
@@ -27,14 +27,14 @@ class sim_leader_host : public sim_server {
   virtual void reject(backend::connection_id which) = 0;
 };
 
-/// A member's leadership, from its election until it steps down: decides requests, proposes what they become, commits what
-/// a majority has, and counts the sessions' time.
+/// A server's leadership, from its election until it steps down. It turns requests into transactions, proposes them,
+/// commits those that a quorum has, and expires sessions.
 ///
-/// Decides with a processor of its own, which is ahead of what is committed and has one connection for each connection of
-/// a client anywhere.
+/// It checks requests with its own processor, which is ahead of the committed state. That processor has one connection
+/// for each client connection to any server.
 ///
-/// As in Apache ZooKeeper, the owner of a session is a server, and not a connection. Every handshake sets the owner at once,
-/// and a write is accepted if its server is the owner when the write leaves the queue.
+/// As in Apache ZooKeeper, the owner of a session is a server, and not a connection. Every handshake sets the owner at
+/// once, and a write is accepted if its server is the owner when the write leaves the queue.
 class sim_leader final : private backend::journal {
  public:
   sim_leader(sim_quorum& of, sim_world& world, sim_leader_host& self, std::int64_t epoch);
@@ -43,11 +43,11 @@ class sim_leader final : private backend::journal {
   ~sim_leader() override;
 
   [[nodiscard]] std::int64_t epoch() const noexcept { return epoch_; }
-  /// Whether a member that looks for a leader may follow.
+  /// Whether a looking server may follow this leader.
   [[nodiscard]] bool takes_followers() const noexcept { return !established_ || has_quorum(); }
   void on_message(std::size_t from, sim_message& what);
 
-  // Of the leader's own clients, and of followers'.
+  // These handle the leader's own clients and those of its followers.
   void handshake(std::size_t member, backend::connection_id from, const std::string& frame);
   void request(std::size_t member, backend::connection_id from, const std::string& frame);
   [[nodiscard]] bool touch(backend::session_id which, duration timeout);
@@ -63,10 +63,10 @@ class sim_leader final : private backend::journal {
   struct follower {
     std::uint64_t stream = 0;
     std::size_t via = 0;       ///< The server itself, or the follower that relays its messages.
-    bool has_history = false;  ///< It was sent.
-    std::int64_t acked = -1;   ///< -1: not even the history.
+    bool has_history = false;  ///< The leader has sent it the history.
+    std::int64_t acked = -1;   ///< -1 until it has acknowledged the history.
     std::int64_t last_tick = 0;
-    time_point waits_since;  ///< For the oldest acknowledgement that is missing.
+    time_point waits_since;  ///< When the wait for its oldest missing acknowledgement began.
   };
   struct waiting_sync {
     std::int64_t zxid;
@@ -116,14 +116,14 @@ class sim_leader final : private backend::journal {
   std::int64_t committed_ = 0;
   std::int64_t half_ticks_ = 0;
   std::map<std::size_t, follower> followers_;
-  std::unique_ptr<backend::processor> desk_;  ///< From the moment on when a majority follows.
+  std::unique_ptr<backend::processor> desk_;  ///< The leader's own processor. It exists once a quorum follows.
   std::map<desk_key, client_connection> desks_;
   std::map<backend::session_id, std::size_t> owners_;
   int occupations_ = 0;
   std::deque<queued_request> queue_;  ///< It is empty unless the leader is occupied.
   std::vector<std::shared_ptr<sim_entry>> fresh_;
   std::vector<waiting_sync> syncs_;
-  std::set<backend::session_id> closing_;  ///< Their time is over, and their ends are not proposed yet.
+  std::set<backend::session_id> closing_;  ///< Sessions that have timed out, but whose close is not proposed yet.
   scheduler::timer expiry_ = 0;
 };
 

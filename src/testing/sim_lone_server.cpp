@@ -54,7 +54,7 @@ void sim_lone_server::kill() {
   running_ = paused_ = false;
   std::vector<backend::connection_id> open;
   for (const auto& [id, one] : server_->connections()) open.push_back(id);
-  std::sort(open.begin(), open.end());  // the order of a hash table is the library's affair
+  std::sort(open.begin(), open.end());  // a hash table's order depends on the standard library
   for (const auto one : open) server_->close(one);
   arm_tick();
 }

@@ -10,10 +10,10 @@
 
 namespace zkr::testing {
 
-/// A server that is alone: every request is applied and answered in one go.
+/// A standalone server, which applies and answers each request in one step.
 class sim_lone_server final : public sim_server {
  public:
-  /// @param has_output  called when time made the processor say something.
+  /// `has_output` is called when a timer may have made the processor produce output.
   sim_lone_server(sim_world& world, std::function<void()> has_output);
 
   [[nodiscard]] bool running() const noexcept override { return running_; }
@@ -24,16 +24,16 @@ class sim_lone_server final : public sim_server {
   void forget(backend::connection_id which) override;
   void expire(backend::session_id which) override;
 
-  /// Comes back with nothing.
+  /// Restarts without any data.
   void restart_empty();
-  /// Ends without a word; its data stay.
+  /// Stops abruptly, and keeps its data.
   void kill();
-  /// All sessions have their whole time-outs again.
+  /// Starts again. All session timeouts restart.
   void start();
   void pause() { paused_ = true; }
   void resume();
   [[nodiscard]] std::size_t take_snapshot();
-  /// It must have been killed. It goes on in a new epoch, as an ensemble of one server does.
+  /// The server must have been killed. It continues in a new epoch, as an ensemble of one server does.
   void restore_snapshot(std::size_t which);
   /// See simulation::set_version().
   bool set_version(std::string_view path, std::int32_t version);
@@ -41,7 +41,7 @@ class sim_lone_server final : public sim_server {
  private:
   struct snapshot {
     backend::database znodes;
-    /// Their timeouts in ms. Sessions expire in the order in which they are added, which must not be a hash table's.
+    /// Their timeouts in ms. The map is ordered, because sessions expire in the order in which they are added.
     std::map<backend::session_id, std::int32_t> sessions;
   };
 

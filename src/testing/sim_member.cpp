@@ -11,7 +11,7 @@ using kind = sim_message::kind;
 
 namespace {
 
-/// How long after SIGCONT a process has worked off what waited.
+/// How long a process takes after SIGCONT to work through its backlog.
 constexpr duration wake_up = std::chrono::milliseconds(5);
 
 backend::processor_options serving_options(sim_world& world, std::size_t id) {
@@ -20,7 +20,8 @@ backend::processor_options serving_options(sim_world& world, std::size_t id) {
   return options;
 }
 
-/// Whether the leader has a say in a request. A client's credentials go there too, without an answer.
+/// Which server handles a request. An auth request is answered locally, and also sent to the leader, which
+/// does not reply.
 enum class decision { here, leader, leader_too, sync };
 
 decision who_decides(wire::opcode of) {
@@ -82,7 +83,7 @@ void sim_member::follow(std::size_t leader) {
 
 void sim_member::watch_leader() {
   later(last_heard_ + of_.patience(), [this] {
-    // What waits in a connection comes before the end of anybody's patience.
+    // Let the messages that are waiting in the connection arrive before the timeout is checked.
     later(world_.clock.now() + wake_up, [this] {
       if (world_.clock.now() < last_heard_ + of_.patience()) return watch_leader();
       leave();
@@ -190,7 +191,7 @@ void sim_member::receive(backend::connection_id from, const std::string& frame, 
   serve_turn(from);
 }
 
-// @return false where the packet goes unanswered.
+// Renews the connection's session. Returns false if the request must go unanswered.
 bool sim_member::heard_of(const backend::connection& from, bool is_write) {
   const auto session = from.session->id;
   if (leader_ == nullptr) {
@@ -231,7 +232,7 @@ void sim_member::greet(backend::connection_id from, const std::string& hello) {
   }
 }
 
-// Answers what stands before the next request that another decides.
+// Answers the queued requests, up to the next one that waits for the leader.
 void sim_member::serve_turn(backend::connection_id of) {
   for (auto found = pending_.find(of); found != pending_.end(); found = pending_.find(of)) {
     auto& queue = found->second;
@@ -309,8 +310,8 @@ void sim_member::commit(std::int64_t zxid) {
   });
 }
 
-// As Apache's servers do, by the session and its client's xid only: a client that uses an xid twice gets what was meant
-// for another of its requests.
+// Like Apache, matches a transaction to its request only by session and xid. A client that reuses an xid therefore gets
+// the reply to another of its requests.
 backend::connection_id sim_member::who_waits_for(const sim_entry& one) {
   const auto* session = serving_.sessions().find(one.what.header.session);
   if (session == nullptr) return 0;
@@ -351,7 +352,7 @@ void sim_member::on_message(std::size_t from, sim_message& what) {
     last_heard_ = world_.clock.now();
     on_leaders_message(what);
   } else if (what.what == kind::follow) {
-    refuse();  // it does not lead (any more)
+    refuse();  // this server is not the leader
   }
   of_.has_output(id_);
 }

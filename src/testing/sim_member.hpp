@@ -13,8 +13,8 @@
 
 namespace zkr::testing {
 
-/// A member of an ensemble: its log, what it has applied of it, and its clients. Answers reads by itself; what has to be
-/// decided goes to the leader, which may be itself.
+/// One server of an ensemble, with its log, its applied state and its clients. It answers reads itself, and forwards
+/// writes to the leader, which may be the same server.
 class sim_member final : public sim_leader_host {
  public:
   enum class role : std::uint8_t { looking, following, leading };
@@ -38,19 +38,20 @@ class sim_member final : public sim_leader_host {
   // ---- for the ensemble
   [[nodiscard]] std::size_t id() const noexcept override { return id_; }
   [[nodiscard]] role doing() const noexcept { return role_; }
-  [[nodiscard]] bool takes_messages() const noexcept { return !running_ || !paused_; }  // a dead one: into the void
+  // A dead server accepts messages without processing them.
+  [[nodiscard]] bool takes_messages() const noexcept { return !running_ || !paused_; }
   [[nodiscard]] bool serves() const noexcept { return serves_; }
   /// The server that it follows, or has followed last.
   [[nodiscard]] std::size_t followed() const noexcept { return followed_; }
   [[nodiscard]] sim_leader* leadership() noexcept { return leader_.get(); }
   [[nodiscard]] const sim_log& log() const noexcept override { return log_; }
   [[nodiscard]] std::int64_t last_zxid() const noexcept override { return log_.empty() ? 0 : log_.back()->zxid(); }
-  /// Of the last leader whose history it has.
+  /// The epoch of the last leader whose history it has.
   [[nodiscard]] std::int64_t epoch() const noexcept { return epoch_; }
   void on_message(std::size_t from, sim_message& what);
   void lead(std::int64_t epoch);
   void follow(std::size_t leader);
-  /// Leaves its quorum: all client connections close.
+  /// Leaves its quorum, and closes all client connections.
   void leave() override;
   void kill();
   void start();
@@ -63,14 +64,15 @@ class sim_member final : public sim_leader_host {
   void pause() { paused_ = running_; }
   void resume();
   void lag(duration by) { lag_ = by; }
-  /// Answers requests with `throttled` from now on, and passes none on.
+  /// While this is on, the server answers requests with `throttled` and forwards none.
   void throttle(bool on) noexcept { throttles_ = on; }
-  /// Grants no longer time-outs than this from now on, to sessions that come back neither; 0: as long as it would anyway.
+  /// Caps the timeouts that the server negotiates from now on, for both new and resumed sessions. 0 removes the cap.
   void limit_sessions(duration most) noexcept { longest_session_ = most; }
 
   // ---- for its leadership
   void append(std::shared_ptr<const sim_entry> entry) override { log_.push_back(std::move(entry)); }
-  /// Runs `work` later, while the member runs and keeps its role; not before it goes on where it is paused.
+  /// Runs `work` at the given time, unless the server has stopped or changed its role. A paused server runs it
+  /// when it resumes.
   void later(time_point at, unique_function<void()> work) override;
   void commit(std::int64_t zxid) override;
   void begin_serving(std::int64_t epoch) override;
@@ -79,7 +81,7 @@ class sim_member final : public sim_leader_host {
   void reject(backend::connection_id which) override;
 
  private:
-  /// A request of a connection, in its turn.
+  /// A request that waits for the earlier requests of its connection.
   struct waiting {
     std::string frame;
     std::int32_t xid;
@@ -109,7 +111,7 @@ class sim_member final : public sim_leader_host {
   bool running_ = true;
   bool paused_ = false;
   role role_ = role::looking;
-  std::uint64_t era_ = 0;  ///< Counts roles: what belongs to an earlier one is void.
+  std::uint64_t era_ = 0;  ///< Incremented at each change of role, which cancels the work of earlier roles.
   std::vector<unique_function<void()>> held_;
   duration lag_{};
   bool throttles_ = false;
@@ -126,7 +128,7 @@ class sim_member final : public sim_leader_host {
     time_point due;
     unique_function<void()> work;
   };
-  std::deque<delayed> todo_;  ///< What is to be applied, and answers that come behind it.
+  std::deque<delayed> todo_;  ///< Commits that wait to be applied, and the replies that must follow them.
 
   std::size_t followed_ = 0;
   std::uint64_t stream_ = 0;

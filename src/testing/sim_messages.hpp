@@ -12,16 +12,16 @@
 
 namespace zkr::testing {
 
-/// A transaction as a leader has proposed it, with what its client is to be told once it is applied.
+/// A transaction that a leader has proposed, with the reply that its client gets once it is applied.
 struct sim_entry {
-  std::string payload;        ///< As a log has it: owns what the transaction is made of.
+  std::string payload;        ///< The transaction in log encoding.
   backend::transaction what;  ///< Its views point into the payload.
 
-  // Whose client has asked for it; connection 0: nobody's.
+  // The server and connection of the requesting client. Connection 0 means that there is no client.
   std::size_t member = 0;
   backend::connection_id connection = 0;
   std::string reply = {};        ///< A whole frame.
-  std::string handshake = {};    ///< Of a new session: the client's frame.
+  std::string handshake = {};    ///< The client's handshake frame, if the transaction creates a session.
   bool ends_connection = false;  ///< Another server owns the session, so the client gets no reply.
 
   [[nodiscard]] std::int64_t zxid() const noexcept { return what.header.zxid; }
@@ -29,25 +29,25 @@ struct sim_entry {
 
 using sim_log = std::vector<std::shared_ptr<const sim_entry>>;
 
-/// What members tell each other. A stream is one connection between a follower and its leader.
+/// A message between servers. A stream is one connection between a follower and its leader.
 struct sim_message {
   enum class kind : std::uint8_t {
     hangup,  ///< The stream ends.
     // From the follower.
     follow,      ///< The stream begins.
     ack,         ///< Everything up to `zxid` is in the log.
-    ping_reply,  ///< `touches`.
-    handshake,   ///< Of `connection`: `frame`.
-    request,     ///< Of `connection`: `frame`.
+    ping_reply,  ///< Carries `touches`.
+    handshake,   ///< Forwards the handshake `frame` of `connection`.
+    request,     ///< Forwards the request `frame` of `connection`.
     // From the leader.
-    history,     ///< `log`, in `epoch`.
-    proposal,    ///< `entry`.
+    history,     ///< Carries the leader's `log` and `epoch`.
+    proposal,    ///< Carries `entry`.
     commit,      ///< Everything up to `zxid` is committed.
-    up_to_date,  ///< The same, and the follower may serve.
+    up_to_date,  ///< Like `commit`, and the follower may start serving.
     ping,
-    answer,    ///< The oldest request of `connection` is answered: with `frame`, or by the follower itself.
-    admitted,  ///< `connection` carries `session` now; 0: refused.
-    rejected,  ///< `connection` is to be closed.
+    answer,    ///< Answers the oldest request of `connection` with `frame`. If `frame` is empty, the follower answers.
+    admitted,  ///< `connection` now has the session `session`, or is rejected if that is 0.
+    rejected,  ///< The follower must close `connection`.
   };
 
   kind what = kind::hangup;

@@ -12,7 +12,7 @@ std::string host_name_of(std::size_t server) { return "zk" + std::to_string(serv
 
 sim_names::sim_names(sim_world& world, std::size_t servers, std::function<void()> has_output)
     : world_(world), other_ensemble_(world, std::move(has_output)), closed_port_(world, [] {}) {
-  // Its session IDs differ from ours, and it is the busier ensemble. A server with a lower zxid would turn our clients away.
+  // The other ensemble has different session IDs and a higher zxid. With a lower zxid, it would turn our clients away.
   constexpr std::int64_t other_server_id = 77;
   const auto own_id = std::exchange(world.rules.first_server_id, other_server_id);
   other_ensemble_.restart_empty();

@@ -14,7 +14,7 @@ namespace zkr::testing {
 /// The host names and addresses of the simulated servers, their name server, and another ensemble that inherits old addresses.
 class sim_names {
  public:
-  /// @param has_output  It is called when the other ensemble has something to send.
+  /// `has_output` is called when the other ensemble has something to send.
   sim_names(sim_world& world, std::size_t servers, std::function<void()> has_output);
 
   // The network has to add these two after its own servers, in this order.
@@ -41,8 +41,8 @@ class sim_names {
 
   sim_world& world_;
   std::size_t addresses_used_ = 0;
-  std::vector<std::string> addresses_;  ///< By server.
-  std::vector<std::string> records_;    ///< By server.
+  std::vector<std::string> addresses_;  ///< Indexed by server.
+  std::vector<std::string> records_;    ///< The DNS records, indexed by server.
   sim_lone_server other_ensemble_;
   sim_lone_server closed_port_;
 };

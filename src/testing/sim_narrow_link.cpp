@@ -82,7 +82,7 @@ class narrow_link final : public wire::stream, public std::enable_shared_from_th
     send_packet();
     report_room();
   }
-  /// The network behind this link carries only whole frames.
+  /// The underlying network carries only whole frames.
   void pass_on(std::size_t bytes) {
     sent_.append(send_buffer_, 0, bytes);
     send_buffer_.erase(0, bytes);

@@ -10,14 +10,14 @@ namespace zkr::testing {
 
 namespace {
 
-/// Counts one request. @return whether the fault's turn has come, which ends it.
+/// Counts one request. Returns true, and disarms the fault, if the fault applies to this request.
 bool is_due(std::optional<std::size_t>& after) {
   if (!after || (*after)-- != 0) return false;
   after.reset();
   return true;
 }
 
-/// Counts one request. @return whether the server rejects it.
+/// Counts one request. Returns true if the server throttles it.
 bool is_throttled(sim_host& from, wire::opcode type) {
   if (from.to_throttle == 0 || !can_be_throttled(type)) return false;
   const bool is_its_turn = from.throttle_after == 0;
@@ -25,7 +25,7 @@ bool is_throttled(sim_host& from, wire::opcode type) {
   return is_its_turn;
 }
 
-/// A SASL request whose token proves nothing.
+/// Returns a SASL request with an invalid token.
 std::string without_proof(std::string_view request) {
   std::string frame;
   wire::writer to(frame);
@@ -35,7 +35,7 @@ std::string without_proof(std::string_view request) {
   return frame;
 }
 
-/// The bytes by which a reply names its request.
+/// The bytes of the xid, which matches a reply to its request.
 std::string_view xid_of(std::string_view frame) { return frame.substr(0, sizeof(std::int32_t)); }
 
 }  // namespace
@@ -54,7 +54,7 @@ sim_network::link sim_network::open(const std::shared_ptr<sim_host>& from, std::
     from->detours.erase(from->detours.begin());
   }
   links_[on] = {.host = from, .peer = std::move(to), .server = server};
-  post(on, &connection::to_server, {});  // an empty frame before all others: the connection request
+  post(on, &connection::to_server, {});  // the first frame is empty, and stands for the connection request
   return on;
 }
 
@@ -86,8 +86,8 @@ bool sim_network::held_back(const connection& on, direction way) const {
   return to_server ? cut.to_server : cut.to_client;
 }
 
-// Delivers everything that is due on one direction of a link: alarms and messages correspond one to one, except after a
-// cut, when more is due at once.
+// Delivers all due messages in one direction of a link. Each message has its own timer, but several can be due at once
+// after a partition.
 void sim_network::arrive(link on, direction way) {
   for (;;) {
     const auto found = links_.find(on);
@@ -126,7 +126,7 @@ void sim_network::at_server(link on, connection& way, const message& what) {
   }
   if (way.at_server == 0) {
     if (what.frame.empty()) accept(on, way);
-    return;  // what is not the first was sent to an end that is closed already
+    return;  // any other frame was sent to a connection that the server has already closed
   }
   bool breaks = false;
   for (const auto& weak : way.host->taps) {
@@ -182,7 +182,7 @@ void sim_network::collect(std::size_t server) {
     auto& way = links_.at(on);
     auto& output = speaker.output(id);
     std::string_view rest = output;
-    // A server's frames may be longer than those it takes.
+    // A server may send longer frames than it accepts.
     for (auto next = wire::split_frame(rest, output.size()); next.status == wire::frame_status::complete;
          next = wire::split_frame(rest, output.size())) {
       if (way.lost_xid && xid_of(next.frame) == *way.lost_xid) {

@@ -28,13 +28,13 @@ class sim_peer {
   sim_peer& operator=(const sim_peer&) = default;
 };
 
-/// The links between processes and servers: they take time, lose and cut. A link keeps the order of what it carries.
+/// The links between processes and servers, with latency, loss and partitions. A link delivers its messages in order.
 class sim_network {
  public:
   explicit sim_network(sim_world& world) : world_(world) {}
   [[nodiscard]] duration tick_time() const noexcept { return world_.rules.tick_time; }
 
-  /// Servers are named by the order in which they come, from 0; they outlive the network's last call.
+  /// Servers are numbered from 0 in the order in which they are added. They must outlive the last call on the network.
   void add(sim_server& one) { servers_.push_back({&one, {}}); }
 
   [[nodiscard]] sim_server& server(std::size_t which) const { return *servers_.at(which).server; }
@@ -49,29 +49,29 @@ class sim_network {
   /// Returns null before use_names().
   [[nodiscard]] sim_names* names() const noexcept { return names_.get(); }
 
-  using link = std::uint64_t;  ///< Names a connection; never used twice.
+  using link = std::uint64_t;  ///< Identifies a connection, and is never reused.
 
-  /// Opens a connection; `to` hears of it later, as long as it lives and until close().
+  /// Opens a connection. `to` is notified asynchronously, until it is destroyed or close() is called.
   link open(const std::shared_ptr<sim_host>& from, std::size_t server, std::weak_ptr<sim_peer> to);
   /// Sends one frame (without its length).
   void send(link on, std::string frame);
-  /// The client's end is closed; it hears nothing more of it.
+  /// Closes the client's end. The client gets no further notifications.
   void close(link on);
 
-  /// Both ends of a host's connections close.
+  /// Closes all connections of a host at both ends.
   void drop(const sim_host& whose);
-  /// Delivers what was held back while the host was cut off or paused.
+  /// Delivers the messages that were held back while the host was partitioned or paused.
   void healed(const sim_host& whose);
-  /// Ends the host's sessions that are connected.
+  /// Expires the host's connected sessions.
   void expire(const sim_host& whose);
-  /// The server a host's newest connection is with, once it was accepted and until it is closed.
+  /// The server of the host's newest connection that is accepted and not yet closed.
   [[nodiscard]] std::optional<std::size_t> server_of(const sim_host& whom) const;
 
-  /// Sends what a server has to say, and closes what it closes.
+  /// Sends a server's pending output, and closes the connections that it is closing.
   void collect(std::size_t server);
-  /// Delivers what was held back while the server was paused.
+  /// Delivers the messages that were held back while the server was paused.
   void resumed(std::size_t server);
-  /// The server has lost all connections, and its processor is a new one.
+  /// Forgets all connections of a server whose processor has been replaced.
   void forget_all(std::size_t server);
 
  private:
@@ -84,11 +84,12 @@ class sim_network {
     std::shared_ptr<sim_host> host;
     std::weak_ptr<sim_peer> peer;
     std::size_t server = 0;
-    backend::connection_id at_server = 0;  ///< 0: not accepted yet, or closed there.
+    backend::connection_id at_server = 0;  ///< 0 until the server accepts it, and after the server closes it.
     bool greeted = false;                  ///< The handshake has reached the server.
     bool closed_by_client = false;
     bool has_gap = false;  ///< A frame to the client was dropped, so no later one can arrive.
-    std::optional<std::string> lost_xid = std::nullopt;  ///< Whose reply is lost, and the connection with it.
+    /// The reply with this xid is dropped, and the connection is closed.
+    std::optional<std::string> lost_xid = std::nullopt;
     std::deque<message> to_server = {};
     std::deque<message> to_client = {};
   };

@@ -16,7 +16,7 @@ sim_process::sim_process(sim_world& world, sim_network& network, std::size_t ser
   host_->bytes_per_second = world.rules.bytes_per_second;
 }
 
-// Fisher and Yates': what std::shuffle makes of a seed is the library's choice.
+// A Fisher-Yates shuffle, because the result of std::shuffle for a seed depends on the standard library.
 std::vector<std::size_t> sim_process::shuffled_servers() {
   auto servers = host_->servers;
   for (auto left = servers.size(); left > 1; --left) std::swap(servers[left - 1], servers[world_.random() % left]);
@@ -98,7 +98,7 @@ void sim_process::restart() {
 
 void sim_process::resume() {
   if (!std::exchange(host_->paused, false)) return;
-  // Its threads race for what waited.
+  // The timers and the messages that have waited race with each other, as the threads of a real process would.
   const bool timers_first = world_.random() % 2 == 0;
   if (timers_first) run_held(world_.clock, host_);
   world_.clock.post([this, host = host_] { network_.healed(*host); });

@@ -38,7 +38,7 @@ class sim_process final : public simulation::process {
   const int late_cancels_;
   double clock_rate_ = 1;
   std::shared_ptr<sim_host> host_;
-  std::shared_ptr<runtime> runtime_;                         ///< From the first client on.
+  std::shared_ptr<runtime> runtime_;                         ///< Created with the first client.
   std::vector<std::weak_ptr<detail::client_core>> guarded_;  ///< The clients that have `close_on_crash`.
   std::vector<std::unique_ptr<sim_process>> companions_;
 };

@@ -22,7 +22,7 @@ class sim_quorum {
   virtual ~sim_quorum() = default;
 
   [[nodiscard]] std::size_t size() const noexcept { return rules_.members; }
-  /// How often members have learned that a session's time is over.
+  /// Counts session expiries, once for each server that applies one.
   [[nodiscard]] std::size_t expirations() const noexcept { return expirations_; }
   void note_expiry() noexcept { ++expirations_; }
   [[nodiscard]] std::size_t majority() const noexcept { return (size() - rules_.observers) / 2 + 1; }
@@ -30,13 +30,13 @@ class sim_quorum {
   /// Whether the member is an observer that follows a follower.
   [[nodiscard]] bool has_master(std::size_t member) const noexcept { return rules_.observer_masters && !votes(member); }
   [[nodiscard]] std::int64_t sync_limit() const noexcept { return static_cast<std::int64_t>(rules_.sync_limit); }
-  /// How long leader and follower bear each other's silence.
+  /// How long a leader and a follower tolerate each other's silence.
   [[nodiscard]] duration patience() const { return sync_limit() * world_.rules.tick_time; }
   [[nodiscard]] std::uint64_t next_stream() noexcept { return ++last_stream_; }
   void has_output(std::size_t member) { has_output_(member); }
 
   [[nodiscard]] virtual sim_wires& wires() noexcept = 0;
-  /// A member without a leader looks for one, from now on until it has it.
+  /// Makes a server without a leader search for one until it succeeds.
   virtual void look(std::size_t which) = 0;
   /// Makes the leader expire a session, if there is a leader.
   virtual void expire(backend::session_id which) = 0;

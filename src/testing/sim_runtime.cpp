@@ -18,14 +18,14 @@ class host_scheduler final : public scheduler {
   }
   bool cancel(timer which) noexcept override {
     if (late_cancels_ == 0 || random_() % 100 >= static_cast<unsigned>(late_cancels_)) return world_.cancel(which);
-    // Its thread may be waiting for a processor while others, the reaper's among them, go on.
+    // The timer's thread may be waiting for a CPU while other threads, including the reaper, keep running.
     world_.cancel_late(which, std::chrono::microseconds(random_() % 20'000));
     return false;
   }
   void post(unique_function<void()> work) override { world_.post(std::move(work), host_); }
 
  private:
-  // A clock of another rate was right when the process began.
+  // A drifting clock agrees with the true time at the start of the process.
   [[nodiscard]] time_point local(time_point world) const noexcept {
     if (host_->clock_rate == 1) return world;
     return zero_ + duration(std::llround(static_cast<double>((world - zero_).count()) * host_->clock_rate));
@@ -34,7 +34,7 @@ class host_scheduler final : public scheduler {
     if (host_->clock_rate == 1 || local_time == no_deadline) return local_time;
     const auto span = static_cast<double>((local_time - zero_).count()) / host_->clock_rate;
     auto found = zero_ + duration(std::llround(span));
-    while (local(found) < local_time) found += duration(1);  // no timer goes off before its time
+    while (local(found) < local_time) found += duration(1);  // a timer must never fire early
     return found;
   }
 

@@ -35,14 +35,14 @@ inline void reject_request(backend::processor& server, backend::connection_id to
                               backend::set_data_record{found->path, found->data, version}};
 }
 
-/// A server as the network sees it. What its processor has to send, and which connections it closes, the network takes
-/// from the processor after each call, and when it is told to look.
+/// A server as the network sees it. The network collects the processor's output and closed connections after each call,
+/// and whenever the server signals output.
 class sim_server {
  public:
   virtual ~sim_server() = default;
 
-  [[nodiscard]] virtual bool running() const noexcept = 0;  ///< Else connections are refused.
-  [[nodiscard]] virtual bool paused() const noexcept = 0;   ///< What arrives waits.
+  [[nodiscard]] virtual bool running() const noexcept = 0;  ///< If false, connections are refused.
+  [[nodiscard]] virtual bool paused() const noexcept = 0;   ///< If true, incoming messages wait.
   [[nodiscard]] virtual const backend::processor& serving() const noexcept = 0;
   [[nodiscard]] virtual backend::processor& serving() noexcept = 0;
 
@@ -50,7 +50,7 @@ class sim_server {
   virtual void receive(backend::connection_id from, const std::string& frame, errc rejection) = 0;
   /// The connection is gone on both ends.
   virtual void forget(backend::connection_id which) = 0;
-  /// Ends a session as if its time were over.
+  /// Expires a session as if it had timed out.
   virtual void expire(backend::session_id which) = 0;
 
  protected:

@@ -88,7 +88,7 @@ class sim_stream final : public wire::stream, public sim_peer, public std::enabl
   handler writable_;
 };
 
-/// Servers of the simulation have one address, and ports from here on.
+/// All simulated servers share one address, and use consecutive ports from this one.
 constexpr std::size_t first_port = transport::default_port;
 
 std::string hosts_of(const std::vector<std::size_t>& servers) {
@@ -102,7 +102,7 @@ std::string hosts_of(const std::vector<std::size_t>& servers) {
 class sim_transport final : public transport::session_transport<transport::native_session> {
  public:
   using session_transport::session_transport;
-  result<void> set_servers(const std::string&) override { return {}; }  // they are the simulation's
+  result<void> set_servers(const std::string&) override { return {}; }  // the simulation chooses the servers
 };
 
 }  // namespace

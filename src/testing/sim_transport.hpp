@@ -9,8 +9,8 @@
 
 namespace zkr::testing {
 
-/// The native transport over wires of the simulated network. `servers` are tried in their order, or at random
-/// behind a single address if `load_balancer` is set.
+/// Creates the native transport on the simulated network. `servers` are tried in order, or at random behind a single
+/// address if `load_balancer` is set.
 [[nodiscard]] std::unique_ptr<transport::transport> make_sim_transport(transport::transport_options options,
                                                                        transport::sink& reports_to, scheduler& clock,
                                                                        sim_network& network,

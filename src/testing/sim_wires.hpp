@@ -9,12 +9,12 @@
 
 namespace zkr::testing {
 
-/// The links between the members of an ensemble. Each direction of a link keeps the order of what it carries; what is sent
-/// while it is cut comes when it is healed.
+/// The links between the servers of an ensemble. Each direction of a link delivers its messages in order. Messages that
+/// are sent during a partition arrive when it is healed.
 class sim_wires {
  public:
-  /// @param takes    whether a member takes messages now; what it does not take waits for released().
-  /// @param deliver  (to, from, message).
+  /// @param takes    Whether a server accepts messages now. If it does not, they wait for released().
+  /// @param deliver  Is called with (to, from, message).
   sim_wires(sim_world& world, std::size_t members, std::function<bool(std::size_t)> takes,
             std::function<void(std::size_t, std::size_t, sim_message&)> deliver);
 
@@ -31,9 +31,9 @@ class sim_wires {
   [[nodiscard]] bool joined(std::size_t one, std::size_t other) const {
     return at(one, other).is_open() && at(other, one).is_open();
   }
-  /// The member takes messages again: what waited comes within `most`.
+  /// The server accepts messages again. The waiting ones arrive within `most`.
   void released(std::size_t member, duration most);
-  /// What is on its way to the member is lost.
+  /// Discards the messages that are in flight to the server.
   void drop(std::size_t member);
 
  private:

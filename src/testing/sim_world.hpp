@@ -16,7 +16,7 @@ class client_core;
 
 namespace zkr::testing {
 
-/// What everything in a simulation shares: the clock, the dice, and how long messages take.
+/// The shared state of a simulation: the clock, the random generator and the settings, such as message latency.
 struct sim_world {
   struct settings {
     duration tick_time;
@@ -44,7 +44,8 @@ struct sim_world {
   std::map<std::int64_t, duration> shortened_sessions = {};
   /// How far the wall clock of each server is ahead of the true time.
   std::map<std::size_t, duration> wall_offsets = {};
-  /// A wait never ends if its process crashes or the simulation ends first, so the simulation frees it through its client.
+  /// A pending operation never completes if its process crashes or the simulation ends, so the simulation frees it
+  /// through its client.
   detail::weak_list<detail::client_core> clients = {};
 
   /// The settings of one server.
@@ -78,13 +79,13 @@ struct sim_world {
     const auto since = std::chrono::floor<std::chrono::milliseconds>(clock.now() - started + offset);
     return {clock.now(), first_wall_ms + since.count()};
   }
-  /// The time by a server's own wall clock, which dates its transactions and ages its TTL znodes. Session IDs come from
-  /// the true time, so that they never repeat.
+  /// The time by a server's own wall clock, which stamps its transactions and ages its TTL znodes. Session IDs come
+  /// from the true time, so that they never repeat.
   [[nodiscard]] backend::instant instant_of(std::size_t server) const {
     const auto found = wall_offsets.find(server);
     return instant_now(found == wall_offsets.end() ? duration::zero() : found->second);
   }
-  /// A time between the two, both included.
+  /// A random duration between `least` and `most`, inclusive.
   [[nodiscard]] duration between(duration least, duration most) {
     const auto spread = static_cast<std::uint64_t>((most - least).count()) + 1;
     return least + duration(static_cast<std::int64_t>(random() % spread));

@@ -50,8 +50,8 @@ class simulation::world {
   sim_world base;
   const int late_cancels;
   sim_network network;
-  std::unique_ptr<sim_lone_server> lone;   // either this
-  std::unique_ptr<sim_ensemble> ensemble;  // or that
+  std::unique_ptr<sim_lone_server> lone;   // set if there is one server
+  std::unique_ptr<sim_ensemble> ensemble;  // set if there are several
   std::vector<std::unique_ptr<sim_process>> processes;
 };
 
@@ -91,7 +91,7 @@ bool simulation::run_until(const std::function<bool()>& condition, duration limi
   const auto end = deadline_after(now(), limit);
   while (!condition()) {
     if (world_->base.clock.run_one(end)) continue;
-    if (end != no_deadline) world_->base.clock.run_until(end);  // the time that is left passes without an event
+    if (end != no_deadline) world_->base.clock.run_until(end);  // no event is due in the remaining time
     return false;
   }
   return true;
@@ -121,7 +121,7 @@ void simulation::kill_server(std::size_t server) {
     world_->lone->kill();
     world_->network.collect(server);
   }
-  world_->network.resumed(server);  // what waited for it while it was paused finds nobody
+  world_->network.resumed(server);  // messages that waited during a pause now reach a dead server
 }
 
 void simulation::start_server(std::size_t server) {

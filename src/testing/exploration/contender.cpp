@@ -125,7 +125,8 @@ bool contender::write() {
   if (!able() || !grant_.valid()) return false;
   if (grant_.held() && !has_excused_lease()) into().judge().used(grant_.fencing_token());
   const auto task = begin();
-  // The name says whose it is and which, and the number that the server gives it when it landed.
+  // The name encodes the fencing token and the task. The server's sequence number records the order in which
+  // writes were applied.
   std::array<char, 40> stem{};
   (void)std::snprintf(stem.data(), stem.size(), "/w/%016llx-%08zx-",
                       static_cast<unsigned long long>(grant_.fencing_token()), task);

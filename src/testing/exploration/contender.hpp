@@ -9,34 +9,34 @@
 
 namespace zkr::testing {
 
-/// Somebody who contends: the acquisition that is on its way, and the grant that came of one.
+/// A participant that acquires grants. It tracks its pending acquisition and the resulting grant.
 class contender final : public participant {
  public:
   contender(const exploration_subject& recipe, const exploration_schedule& schedule, simulation& world, recorder& into,
             std::size_t number);
 
   [[nodiscard]] state now() const noexcept override;
-  /// The last token that its observer was told of.
+  /// The last fencing token that its observer has received.
   [[nodiscard]] std::optional<std::int64_t> observed() const noexcept { return observed_; }
 
-  // Steps; each says whether it did something.
+  // The steps of a schedule. Those with a result return whether they had an effect.
   bool acquire(duration timeout, grant_mode mode);
   bool withdraw();
   bool release();
   bool write();
   bool rewrite();
   void observe();
-  /// From now on it watches the writes, twice.
+  /// Starts two subscriptions that watch the writes.
   void watch_writes();
   bool cancel_watch();
 
-  /// Looks at the grant. @return whether it is held.
+  /// Checks the grant, and returns whether it is held.
   bool look();
-  /// Whether its subscriptions that go on were last told of so many writes.
+  /// Whether each of its uncancelled subscriptions last reported `count` writes.
   [[nodiscard]] bool sees_writes(std::size_t count) const {
     return seen_[0] == count && (cancelled_ || seen_[1] == count);
   }
-  /// When an answer is owed at the latest.
+  /// The time by which its pending acquisition must complete.
   [[nodiscard]] time_point due() const noexcept { return paused() || dead() ? no_deadline : due_; }
   [[nodiscard]] std::int64_t token() const noexcept { return grant_.fencing_token(); }
   /// The znode of its grant, held or not. It is empty without a grant.
@@ -45,7 +45,7 @@ class contender final : public participant {
   [[nodiscard]] const std::string& guard() const noexcept;
   /// How many of its acquisitions have failed because a sequence counter was exhausted.
   [[nodiscard]] std::size_t exhausted() const noexcept { return exhausted_; }
-  /// What it is acquiring or has acquired last.
+  /// The mode of its pending or last acquisition.
   [[nodiscard]] grant_mode mode() const noexcept { return mode_; }
 
  private:
@@ -58,12 +58,12 @@ class contender final : public participant {
   const exploration_subject& recipe_;
   subscription observer_;
   std::array<subscription, 2> spectators_;
-  std::array<std::optional<std::size_t>, 2> seen_;  ///< Writes that they were told of.
-  bool to_cancel_ = false;                          ///< The first one cancels the second when it is told of something.
+  std::array<std::optional<std::size_t>, 2> seen_;  ///< The number of writes that each subscription last reported.
+  bool to_cancel_ = false;  ///< The first subscription cancels the second at its next notification.
   bool cancelled_ = false;
   grant grant_;
-  grant_mode mode_ = grant_mode::exclusive;  ///< Of grant_, or of the acquisition that is on its way.
-  bool ended_ = false;                       ///< grant_ has been found so.
+  grant_mode mode_ = grant_mode::exclusive;  ///< The mode of grant_, or of the pending acquisition.
+  bool ended_ = false;                       ///< grant_ has been seen to have ended.
   std::size_t exhausted_ = 0;
   std::stop_source stop_;
   std::optional<std::size_t> acquiring_;

@@ -8,7 +8,7 @@
 
 namespace zkr::testing {
 
-/// Random numbers with no distribution of the standard library's, whose results are its own affair.
+/// A random generator that avoids the standard distributions, whose results depend on the standard library.
 class dice {
  public:
   explicit dice(std::uint64_t seed) : engine_(seed) {}
@@ -17,7 +17,7 @@ class dice {
   duration until(duration end) {
     return duration(static_cast<std::int64_t>(below(static_cast<std::uint64_t>(end.count()))));
   }
-  /// Of all sizes up to `end`: a short time is as likely as a long one.
+  /// A random duration below `end`, on a roughly logarithmic scale, so that short ones are as likely as long ones.
   duration of_any_size(duration end) { return until(std::max(duration(1), until(until(end) + duration(1)))); }
 
  private:

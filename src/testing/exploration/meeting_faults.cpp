@@ -6,7 +6,7 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-/// What messages and wake-ups take: faults that end within this of each other end at once, for those who look.
+/// The time that messages and wakeups take. Faults that end within this time of each other appear to end together.
 constexpr duration moment = milliseconds(8);
 
 class author {
@@ -33,7 +33,7 @@ class author {
   std::size_t somebody() { return random_.one_in(2) ? step::holder : anybody(); }
   [[nodiscard]] duration patience() const { return static_cast<int>(into_.world.sync_limit) * into_.world.tick_time; }
 
-  /// One of the things that make transactions.
+  /// Adds a random step that causes a transaction.
   void some_traffic(duration at) {
     switch (random_.below(8)) {
       case 0: return add(at, step_kind::release, step::holder);
@@ -44,19 +44,19 @@ class author {
     }
   }
 
-  /// No faults at all: what a hand-over costs.
+  /// A schedule without faults, which checks the cost of a handoff.
   void in_peace() {
     auto at = duration(seconds(2));
     for (int i = 0; i < 12; ++i) {
       add(at + random_.until(milliseconds(200)), step_kind::release, step::holder);
-      const auto next = anybody();  // not among the arguments: two draws there come in an order of the compiler's own
+      const auto next = anybody();  // drawn separately, because the evaluation order of arguments is unspecified
       add(at + random_.until(milliseconds(200)), step_kind::acquire, next);
       at += milliseconds(200);
     }
   }
 
-  /// Servers, links and processes that stand still, each from some time on, and go on at one moment, when sessions are
-  /// about to end. What was sent meanwhile then races with the end of its session.
+  /// Servers, links and processes stall at different times, and all resume at the same moment, when sessions are about
+  /// to expire. The requests that were sent meanwhile then race with the expiry of their sessions.
   duration ends_together(duration begin) {
     const auto length = timeout_ / 2 + random_.until(timeout_ * 3 / 4);
     const auto end = begin + length;
@@ -79,8 +79,8 @@ class author {
     return end;
   }
 
-  /// A leader that the others have replaced and that does not know it, and clients that reach no server but it: it is cut
-  /// off, stands still before it would have given up, and goes on when sessions may have ended elsewhere.
+  /// A leader has been replaced without knowing it, and clients can reach only that server. The leader is partitioned,
+  /// stalls before it would have stepped down, and resumes when the new leader may have expired sessions.
   duration deposed_leader(duration begin) {
     const auto tick = into_.world.tick_time;
     const auto goes_on = begin + patience() + timeout_ + random_.until(tick + tick / 2);
@@ -95,8 +95,8 @@ class author {
     return last;
   }
 
-  /// Connections that are lost one after the other, and servers that lag: what an earlier connection has asked for comes
-  /// true while the next one waits for something else.
+  /// Connections drop one after another while servers lag. A request from an earlier connection is then applied while
+  /// the next connection waits for a different one.
   duration reconnects(duration begin) {
     const auto length = timeout_ * 2;
     for (std::size_t i = 0; i < into_.world.servers; ++i) {
@@ -126,10 +126,11 @@ class author {
 
 void draw_meeting_faults(dice& random, exploration_schedule& into) {
   into.world.servers = 3;
-  into.world.most_latency = milliseconds(2 + static_cast<int>(random.below(8)));  // leases need many messages in T
+  // A lease needs many messages within T.
+  into.world.most_latency = milliseconds(2 + static_cast<int>(random.below(8)));
   const auto ticks = 2 + random.below(3);
   into.session_timeout = static_cast<int>(ticks) * into.world.tick_time;
-  // A server that is silent for T is borne, where docs/recipes/leases.md demands nothing of it.
+  // Let the ensemble tolerate a server that is silent for longer than T. docs/recipes/leases.md does not forbid that.
   if (random.one_in(2)) into.world.sync_limit = ticks + 1 + random.below(ticks);
   into.spectator = random.one_in(2);
   author(random, into).write();

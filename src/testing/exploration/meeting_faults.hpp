@@ -5,11 +5,11 @@
 
 namespace zkr::testing {
 
-/// Whether the schedule of a seed is one of those.
+/// Whether this seed gets a schedule with coinciding faults.
 [[nodiscard]] constexpr bool has_meeting_faults(std::uint64_t seed) noexcept { return seed % 8 == 5; }
 
-/// Fills a schedule of three servers with faults that meet: what a lease has to withstand takes several at once, and at
-/// moments that are a random schedule's by luck only. T is short in ticks, where the rules for leases differ most.
+/// Fills a schedule for three servers with coinciding faults. Only several faults at once put a lease to the test, and
+/// a random schedule rarely times them right. The session timeout T is only a few ticks, where lease rules differ most.
 void draw_meeting_faults(dice& random, exploration_schedule& into);
 
 }  // namespace zkr::testing

@@ -28,7 +28,7 @@ exploration_schedule with_operator(exploration_schedule drawn) {
   }
   const auto breaks = drawn.steps.empty() ? 0 : 1 + random.below(4);
   for (std::size_t i = 0; i < breaks; ++i) {
-    // A break that closely follows a step meets the fault of that step.
+    // Place the break shortly after a step, so that it coincides with that step's fault.
     const auto near = drawn.steps[random.below(drawn.steps.size())].at;
     operator_break one{.at = near + random.of_any_size(timeout), .whom = random.below(drawn.contenders)};
     one.forced = random.one_in(3);

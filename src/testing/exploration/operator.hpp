@@ -7,10 +7,10 @@
 
 namespace zkr::testing {
 
-/// Adds what `schedule_limits::operated` describes to a schedule, with random numbers of its own.
+/// Adds what `schedule_limits::operated` describes to a schedule, using a separate random generator.
 [[nodiscard]] exploration_schedule with_operator(exploration_schedule drawn);
 
-/// Runs the breaks of a schedule, each in a process of its own.
+/// Runs the `zkr break` commands of a schedule, each in its own process.
 class simulated_operator {
  public:
   simulated_operator(const exploration_schedule& schedule, simulation& world, recorder& into)

@@ -9,7 +9,7 @@
 
 namespace zkr::testing {
 
-/// Hears of the session, and of its recipes' machines.
+/// Records the transitions of the session and of the recipes' state machines.
 class participant::listener final : public zkr::observer {
  public:
   explicit listener(participant& of) : of_(of) {}
@@ -119,7 +119,7 @@ void participant::look_for_session() {
   const auto id = client_.session().id;
   if (id == 0 || world_.has_session(id)) return;
   gone_ = id;
-  // docs/recipes/promises.md assumes that a client learns of it when a server shortens its session.
+  // docs/recipes/promises.md assumes that a client finds out when a server shortens its session timeout.
   const auto shortened = world_.shortened_timeout(id);
   if (shortened && *shortened < client_.session().timeout && client_access::lease_in_force(client_)) {
     into_.judge().leave_assumptions();

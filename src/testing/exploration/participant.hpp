@@ -7,8 +7,8 @@
 
 namespace zkr::testing {
 
-/// Somebody to whom faults happen: a process with a client, whatever it does with that. When its process dies, another
-/// participant takes its place; this one stays in its grave until the end.
+/// A process with a client, to which faults happen. Subclasses define what it does with the client. When its process
+/// dies, a new participant replaces it, but this object is kept until the end of the run.
 class participant {
  public:
   participant(const exploration_schedule& schedule, simulation& world, recorder& into, std::size_t number);
@@ -23,33 +23,33 @@ class participant {
   [[nodiscard]] operations& client() noexcept { return client_; }
   [[nodiscard]] bool able() const noexcept { return !dead_ && !closed_ && pauses_ == 0; }
 
-  // Steps; each says whether it did something.
+  // The steps of a schedule. Each returns whether it had an effect.
   bool close();
   bool open();
   bool crash();
   bool pause();
   bool resume();
 
-  /// The servers have ended sessions: maybe its own.
+  /// Checks whether its own session is gone. Call it after the servers have expired sessions.
   void look_for_session();
-  /// Whether its session has ended, and it still has a lease only through renewals by an observer behind a follower.
-  /// docs/recipes/promises.md excludes such a lease, so its grants exclude no other holder.
+  /// Whether its session has expired, and its lease is valid only because of renewals through an observer behind a
+  /// follower. docs/recipes/promises.md does not cover such a lease, so its grants need not exclude other holders.
   [[nodiscard]] bool has_excused_lease() const;
-  /// How fast its clock goes.
+  /// The rate of a participant's clock relative to the simulation's.
   [[nodiscard]] static double clock_rate(const exploration_schedule& in, std::size_t number) {
     return number < in.clock_rates.size() ? in.clock_rates[number] : 1.0;
   }
   [[nodiscard]] std::size_t number() const noexcept { return number_; }
 
  protected:
-  /// Answers are due now: its client is closed.
+  /// Called when its client closes, to bring the deadlines of pending calls forward.
   virtual void hurry() = 0;
-  /// Its process stood still until now: answers that were due meanwhile are due now.
+  /// Called when its process resumes, to move the deadlines that passed during the pause to now.
   virtual void excuse() = 0;
 
-  /// A call begins. @return its number.
+  /// Registers the start of a call, and returns its number.
   std::size_t begin();
-  /// When a wait of so long, by its own clock, is over.
+  /// The latest simulation time at which a wait of this length ends by the participant's own clock.
   [[nodiscard]] time_point end_of(duration wait) const;
   void look_at_lease();
   [[nodiscard]] bool dead() const noexcept { return dead_; }
@@ -62,7 +62,7 @@ class participant {
 
   /// Reports a violation unless the faults of the run explain the loss.
   void demand_cause(const std::string& lost);
-  /// Notes how much of the lease does not rest on an observer behind a follower.
+  /// Records how much of the lease does not depend on an observer behind a follower.
   void trace_lease();
 
   const exploration_schedule& schedule_;
@@ -73,15 +73,15 @@ class participant {
   const std::shared_ptr<listener> listener_;
   zkr::client client_;
   session_state session_ = session_state::connecting;
-  std::int64_t gone_ = 0;   ///< Its session that the servers have ended, until it knows.
+  std::int64_t gone_ = 0;   ///< Its session, if the servers have expired it and the client does not know yet.
   std::size_t server_ = 0;  ///< The server of its latest connection.
   std::int64_t leased_session_ = 0;
-  time_point lease_end_ = time_point::min();  ///< At the last look, by the client's clock.
+  time_point lease_end_ = time_point::min();  ///< At the last check, by the client's clock.
   time_point covered_until_ = no_deadline;    ///< The guarantee covers the lease until then.
   std::vector<std::size_t> tasks_;
   bool closed_ = true;
   bool dead_ = false;
-  std::size_t pauses_ = 0;  ///< That last now.
+  std::size_t pauses_ = 0;  ///< The number of pauses in effect.
 };
 
 }  // namespace zkr::testing

@@ -16,14 +16,14 @@ constexpr double width = 1000;
 constexpr double top = 50;
 constexpr double lane = 64;
 
-/// Draws onto a time axis that ends with the history.
+/// Draws a run on a time axis that ends with the last history entry.
 class canvas {
  public:
   explicit canvas(const exploration_run& of)
       : of_(of), end_(of.history.empty() ? duration(1) : std::max(duration(1), of.history.back().at)) {}
 
   [[nodiscard]] std::string draw() {
-    const bool servers = of_.schedule.world.servers > 1;  // have a lane of their own, below the others
+    const bool servers = of_.schedule.world.servers > 1;  // they get their own lane, below the contenders
     const double height = top + lane * static_cast<double>(of_.schedule.contenders + (servers ? 1 : 0)) + 30;
     text_ = fmt::format(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {0} {1}\" width=\"{0}\" height=\"{1}\" "
@@ -64,7 +64,7 @@ class canvas {
     }
   }
 
-  /// A rectangle with words that appear when it is pointed at.
+  /// Draws a rectangle with a tooltip.
   void bar(std::size_t whom, duration from, duration until, double offset, double height, std::string_view colour,
            const std::string& words) {
     text_ += fmt::format(
@@ -72,8 +72,8 @@ class canvas {
         x(from), lane_of(whom) + offset, std::max(1.0, x(until) - x(from)), height, colour, words);
   }
 
-  /// What lasts: grants (green), acquisitions (a thin grey line below), sessions that are not connected (orange), and
-  /// faults with a span (red, above).
+  /// Draws the intervals: grants (green), acquisitions (a thin grey line below), disconnected sessions (orange), and
+  /// faults with a duration (red, above).
   void bars() {
     struct open_bar {
       duration from;
@@ -89,12 +89,12 @@ class canvas {
       bar(whom, found->second.from, at, offset, height, colour, found->second.words);
       of.erase(found);
     };
-    std::set<std::size_t> readers;  // whose last acquisition is of a shared grant
+    std::set<std::size_t> readers;  // the contenders whose last acquisition was shared
     const auto end_grant = [&](std::size_t whom, duration at) {
       close(grants, whom, at, 19, 14, readers.contains(whom) ? "#8fd0a6" : "#3a9d5d");
     };
     const auto end_wait = [&](std::size_t whom, duration at) { close(waits, whom, at, 36, 4, "#999"); };
-    std::map<std::size_t, std::map<std::int64_t, open_bar>> calls;  // of works: several at a time
+    std::map<std::size_t, std::map<std::int64_t, open_bar>> calls;  // of workloads, several at a time
     const auto end_call = [&](std::size_t whom, std::int64_t number, duration at) {
       const auto call = calls[whom].extract(number);
       if (call) bar(whom, call.mapped().from, at, 36, 4, "#999", call.mapped().words);
@@ -153,7 +153,7 @@ class canvas {
     }
   }
 
-  /// What happens at a moment: steps by their first letters above the lane, the end of all faults, violations.
+  /// Draws the instants: the names of steps above their lanes, the end of all faults, and violations.
   void marks(double height) {
     for (const auto& one : of_.history) {
       if (one.what == kind::calm || one.what == kind::violated) {

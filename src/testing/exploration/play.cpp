@@ -94,7 +94,7 @@ class player final : public stage {
     return true;
   }
 
-  /// After every event.
+  /// Checks the invariants after every event.
   void look() override {
     ++run_.events;
     operator_.act(here_);
@@ -120,7 +120,8 @@ class player final : public stage {
     }
   }
 
-  /// A second holder follows such a deletion only if the first one's watch is slow, which is much rarer.
+  /// Checks that every holder's znode exists. A wrong deletion leads to a second holder only if the first holder's
+  /// watch is slow, which is much rarer.
   void look_for_znodes() {
     if (schedule_.where != regime::inside || !schedule_.breaks.empty() || judge_.aftermath().lost_up_to != 0) return;
     for (auto* const one : here_) {
@@ -129,7 +130,7 @@ class player final : public stage {
     }
   }
 
-  /// Nobody but those who wait behind a node, and those who observe, are woken when it goes.
+  /// Checks that deleting a znode wakes only the contenders that wait behind it, and the observers.
   void look_for_herds() {
     for (const auto& prefix : recipe_.own_nodes) {
       const auto most = world_.most_watchers(prefix);
@@ -138,7 +139,7 @@ class player final : public stage {
     }
   }
 
-  /// Whether all have come to stay, and nothing fails: watches of those who have given up stay behind otherwise.
+  /// Whether no contender gives up and nothing fails. Otherwise, abandoned watches would be mistaken for a herd.
   [[nodiscard]] static bool in_peace(const exploration_schedule& schedule) {
     return schedule.breaks.empty() && std::all_of(schedule.steps.begin(), schedule.steps.end(), [](const step& one) {
              const bool stays = one.kind == step_kind::acquire && one.span == duration::zero();
@@ -156,7 +157,7 @@ class player final : public stage {
     (void)here_[number]->acquire({}, mode_of(number));
   }
 
-  /// Of the acquisitions that no step asks for: every other contender is a reader.
+  /// The mode of the acquisitions that no step requests. Every second contender is a reader.
   [[nodiscard]] static grant_mode mode_of(std::size_t number) {
     return number % 2 == 0 ? grant_mode::exclusive : grant_mode::shared;
   }
@@ -187,7 +188,7 @@ class player final : public stage {
     return {};
   }
 
-  /// Everybody gets it, one after the other; the last one keeps it.
+  /// Checks that every contender acquires in turn. The last one keeps its grant.
   void everybody_acquires() {
     const auto calm = world_.now();
     std::vector<bool> had(here_.size(), false);
@@ -199,7 +200,7 @@ class player final : public stage {
       for (std::size_t i = 0; i < here_.size(); ++i) {
         auto& one = *here_[i];
         const auto state = one.now();
-        // After the end of a sequence counter, the right result is a clear error.
+        // If a sequence counter is exhausted, the correct result is a clear error.
         const bool rightly_failed = schedule_.world.first_sequence != 0 && one.exhausted() > exhausted[i];
         if ((state == contender::state::holding || rightly_failed) && !had[i]) {
           if (left == here_.size()) run_.recovery = world_.now() - calm;
@@ -228,10 +229,10 @@ class player final : public stage {
           token = one->token();
           since = world_.now();
         }
-        // A grant may be short: its lease began when its session was last heard of.
+        // A grant may end early, because its lease started at the session's last renewal.
         if (one->now() == contender::state::stale && one->acquire({}, grant_mode::exclusive)) token = 0;
       }
-      // Servers that have lost everything refuse it until its session counts as lost here, by its own clock.
+      // Servers that have lost their data reject the observer until it declares its session lost by its own clock.
       if (here_[0]->session() != session_state::connected) since = world_.now();
       if (token != 0 && world_.now() > std::max(since, caught_up_) + bounds_.convergence) {
         judge_.broken("convergence", "an observer does not see the current holder");
@@ -243,7 +244,7 @@ class player final : public stage {
     }
   }
 
-  /// Nobody writes any more.
+  /// Checks that the subscriptions see all writes, now that writing has stopped.
   void spectators_agree() {
     const auto agree = [&] { return here_[0]->sees_writes(world_.nodes("/w/").size()); };
     if (!until(agree, recovery()) && !failed()) {
@@ -260,7 +261,7 @@ class player final : public stage {
     if (!failed()) judge_.landed(landed(), recipe_.condition_repeats);
   }
 
-  /// The writes in the server's order: /w/TOKEN-TASK-NUMBER.
+  /// Returns the writes in the order in which the server applied them. Their paths are /w/TOKEN-TASK-NUMBER.
   [[nodiscard]] std::vector<referee::landed_write> landed() const {
     constexpr std::size_t stem = 3;
     constexpr std::size_t digits = 16;
@@ -282,9 +283,9 @@ class player final : public stage {
   const exploration_subject& recipe_;
   const bool in_peace_;
   const bool has_stalls_ = follower_stalls::occur_in(schedule_);
-  std::int64_t zxid_ = 0;        ///< At the last look.
-  std::size_t expirations_ = 0;  ///< That were looked at.
-  std::size_t shared_ = 0;       ///< Grants that were held at the last look.
+  std::int64_t zxid_ = 0;        ///< The last zxid at the previous check.
+  std::size_t expirations_ = 0;  ///< The number of session expiries at the previous check.
+  std::size_t shared_ = 0;       ///< The number of shared grants held at the previous check.
   std::vector<contender*> here_;
   simulated_operator operator_{schedule_, world_, record_};
 };
@@ -299,7 +300,7 @@ exploration_run play(const exploration_subject& recipe, const exploration_schedu
 }
 
 std::uint64_t digest(const exploration_run& of) noexcept {
-  std::uint64_t sum = 14695981039346656037U;  // FNV-1a, a number at a time
+  std::uint64_t sum = 14695981039346656037U;  // FNV-1a, over integers instead of bytes
   const auto add = [&](std::int64_t number) { sum = (sum ^ static_cast<std::uint64_t>(number)) * 1099511628211U; };
   for (const auto& one : of.history) {
     add(one.at.count());

@@ -16,7 +16,7 @@ namespace zkr::testing {
 class rare_events {
  public:
   struct limits {
-    duration recovery;   ///< After this time, all leases have passed and all clients know what has happened.
+    duration recovery;   ///< After this time, all leases have expired and all clients know what has happened.
     duration abandoned;  ///< How long a session may outlive the last reply that its client got.
   };
 
@@ -24,11 +24,11 @@ class rare_events {
               simulation& world, recorder& into)
       : trees_(trees), schedule_(schedule), limits_(within), world_(world), into_(into) {}
 
-  /// Starts the step at `place`, which concerns the servers' data or clocks. @return whether it does something.
+  /// Starts the step at index `place`, which affects the servers' data or clocks. Returns whether it has an effect.
   bool start(std::size_t place);
-  /// Starts the step at `place`, which concerns a live process. @return whether it does something.
+  /// Starts the step at index `place`, which affects a live process. Returns whether it has an effect.
   bool start(std::size_t place, participant& whom);
-  /// Ends a step that lasts.
+  /// Ends a step that has a duration.
   void finish(std::size_t place);
   /// To be called after every event of the simulation.
   void look() {
@@ -42,7 +42,7 @@ class rare_events {
   [[nodiscard]] bool is_busy() const { return loads_.is_busy() || deleting_ || (quota_ && !quota_->is_done()); }
 
  private:
-  /// A process that cannot log in or gets no replies.
+  /// A process that cannot authenticate or gets no replies.
   struct outage {
     simulation::process* process;
     std::int64_t session;
@@ -66,10 +66,10 @@ class rare_events {
   const limits limits_;
   simulation& world_;
   recorder& into_;
-  std::map<std::size_t, std::size_t> snapshots_;  ///< By the place of their step.
-  std::map<std::size_t, outage> outages_;         ///< Likewise.
+  std::map<std::size_t, std::size_t> snapshots_;  ///< Keyed by step index.
+  std::map<std::size_t, outage> outages_;         ///< Keyed by step index.
   time_point insist_after_{};                     ///< From then on, the operator deletes only with transactions.
-  std::optional<std::size_t> deleting_;           ///< The place of the step that the operator is carrying out.
+  std::optional<std::size_t> deleting_;           ///< The index of the step that the operator is carrying out.
   client operator_;
   connection_faults connections_{schedule_, world_, into_};
   follower_stalls stalls_{schedule_, world_, into_};

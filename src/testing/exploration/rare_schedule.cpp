@@ -24,11 +24,11 @@ class event_author {
     const auto second = random_.one_in(4) ? choose(allowed) : first;
     add(first);
     if (second != first) add(second);
-    for (auto& one : into_.steps) {  // A server that has moved and one that refuses would leave only a minority.
+    for (auto& one : into_.steps) {  // A moved server plus a refusing one would leave no quorum.
       if (one.kind == step_kind::move_server && (first == step_kind::dns_outage || second == step_kind::dns_outage))
         one.count = 0;
     }
-    // This one moves the steps after it, so it comes last.
+    // age_versions() delays the later steps, so it comes last.
     if (first == step_kind::age_versions || second == step_kind::age_versions) age_versions();
     std::stable_sort(into_.steps.begin(), into_.steps.end(), [](const step& a, const step& b) { return a.at < b.at; });
     std::stable_sort(into_.breaks.begin(), into_.breaks.end(),
@@ -36,7 +36,8 @@ class event_author {
   }
 
  private:
-  /// A lost session repairs most of the damage that an event does, so the other faults must often leave it alone.
+  /// Removes steps and faults. A lost session repairs most of the damage of an event, so the session
+  /// must often survive.
   void thin_out() {
     auto& steps = into_.steps;
     steps.resize(std::min<std::size_t>(steps.size(), into_.contenders + 4 + random_.below(20)));
@@ -67,14 +68,14 @@ class event_author {
   }
 
   duration some_step() { return moments_[random_.below(moments_.size())]; }
-  /// Half of these times lie so closely after a step that its requests are in flight.
+  /// Half of these times follow a step so closely that its requests are still in flight.
   duration some_time() {
     const auto after = random_.until(random_.one_in(2) ? 4 * into_.world.most_latency : duration(seconds(1)));
     return some_step() + after;
   }
   std::size_t somebody() { return random_.one_in(2) ? step::holder : random_.below(into_.contenders); }
 
-  /// The contenders go on with their work after an event, even if it comes at the end of the schedule.
+  /// Adds steps after an event, so that the contenders keep working even if it comes at the end of the schedule.
   void go_on_after(duration at) {
     constexpr std::array kinds = {step_kind::acquire, step_kind::acquire, step_kind::release, step_kind::write};
     for (auto left = random_.below(10); left > 0; --left) {

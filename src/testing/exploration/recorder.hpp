@@ -8,7 +8,7 @@
 
 namespace zkr::testing {
 
-/// What a run writes down, and how late it is.
+/// Records the history of a run, and provides its time.
 class recorder {
  public:
   recorder(simulation& world, referee& judge, const exploration_schedule& schedule)
@@ -26,7 +26,8 @@ class recorder {
   transition_set transitions;
   std::size_t grants = 0;
   disturbances faults;
-  std::map<std::size_t, session_ticket> tickets;  ///< What the next client of a participant resumes, by its number.
+  /// The session that a participant's next client resumes, by participant number.
+  std::map<std::size_t, session_ticket> tickets;
 
  private:
   simulation& world_;

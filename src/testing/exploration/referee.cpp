@@ -15,13 +15,13 @@ void referee::answered(std::size_t task) {
 
 void referee::given(std::size_t task, std::int64_t token, bool held, grant_mode mode) {
   const auto& from = calls_[task];
-  if (from.world != world_) return;  // what it saw may be of the world before
+  if (from.world != world_) return;  // the token may date from before the wipe
   if (predates_loss(token)) {
     tokens_.emplace(token, mode);
     return;
   }
-  // The node of an acquisition that began after another grant was handed out is younger than that grant's, whatever
-  // anybody believes. Grants themselves may be handed out in another order only where the assumptions do not hold.
+  // An acquisition that began after another grant was issued always has the younger znode. The grants themselves may be
+  // issued out of order only if the assumptions do not hold.
   const auto floor = (held && where_ == regime::inside ? given_ : from.before).floor_of(mode);
   if (ordered() && token <= floor) {
     broken("tokens grow", "token " + std::to_string(token) + " was issued after token " + std::to_string(floor));
@@ -90,8 +90,7 @@ void referee::landed(const std::vector<landed_write>& writes, bool condition_rep
     if (one.task < times.size()) ++times[one.task];
   }
   for (std::size_t i = 0; i < calls_.size(); ++i) {
-    const bool lasts =
-        calls_[i].world == world_ && !calls_[i].may_be_undone;  // what was written to a world before is gone
+    const bool lasts = calls_[i].world == world_ && !calls_[i].may_be_undone;  // a wipe or a restore can remove a write
     const auto wrong = [&](std::string_view what) {
       broken("writes as told", "write " + std::to_string(i) + " " + std::string(what));
     };

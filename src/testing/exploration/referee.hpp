@@ -9,49 +9,49 @@
 
 namespace zkr::testing {
 
-/// The promises, as rules about what a run reports. Knows nothing of simulations and recipes.
+/// Checks the guarantees against the events that a run reports. It knows nothing about simulations or recipes.
 class referee {
  public:
-  /// @param permits  how many grants may be held at a time; where more than one, tokens have no order.
+  /// `permits` is how many grants may be held at once. If it is more than one, fencing tokens are not ordered.
   explicit referee(regime where, std::size_t permits = 1) : where_(where), permits_(permits) {}
 
-  /// An acquisition, a release or a write begins. @return its number.
+  /// Records the start of an acquisition, a release or a write, and returns its task number.
   std::size_t began();
-  /// It ends.
+  /// Records the completion of a task.
   void answered(std::size_t task);
-  /// The process of a task is dead: no answer is owed.
+  /// The task's process has died, so the task need not complete.
   void forgive(std::size_t task) { calls_[task].owed = false; }
 
-  /// An acquisition handed out a grant.
+  /// Records that an acquisition has returned a grant.
   void given(std::size_t task, std::int64_t token, bool held, grant_mode mode = grant_mode::exclusive);
-  /// As many grants are held at this moment. @return true where that is one more than may be, and than before.
+  /// Reports how many grants are held now. Returns true if the number exceeds the limit and has just grown.
   bool held_now(std::size_t exclusive, std::size_t shared = 0);
-  /// A grant that had ended is looked at.
+  /// Reports the result of held() for a grant that has already ended.
   void ended_grant(std::int64_t token, bool held);
-  /// A resource is written to outside of the server by somebody who has just found held() true.
+  /// Reports a write to an external resource by a holder that has just seen held() return true.
   void used(std::int64_t token);
-  /// The servers have ended a session that its client still counts on.
+  /// Reports that the servers have expired a session whose lease is still valid.
   void outlived();
-  /// The run has broken an assumption, so from now on it is judged as a run outside of them.
+  /// The run has broken an assumption. From now on, only the checks that need no assumptions apply.
   void leave_assumptions() noexcept { where_ = regime::outside; }
-  /// What rare events excuse.
+  /// The violations that rare events excuse.
   [[nodiscard]] event_aftermath& aftermath() noexcept { return aftermath_; }
-  /// The server lost everything: tokens begin anew.
+  /// The server has lost its data, so fencing tokens start again.
   void wiped();
   /// The servers return to a snapshot, which may lack any write that has begun.
   void restored();
-  /// A guarded write ends, and its caller is told what became of it.
+  /// The outcome that the caller of a guarded write was told.
   enum class told : std::uint8_t { nothing, applied, not_applied };
   void written(std::size_t task, told what) { calls_[task].told = what; }
-  /// The guarded writes that the server has applied, in its order.
+  /// The guarded writes that the server has applied, in the order of application.
   struct landed_write {
     std::int64_t token;
     std::size_t task;
   };
   void landed(const std::vector<landed_write>& writes, bool condition_repeats = false);
-  /// All are closed: nothing is owed any more.
+  /// Checks that every call has completed. Call it after all clients have closed.
   void finished();
-  /// Whether every call that is owed an answer has got one.
+  /// Whether every call that must complete has done so.
   [[nodiscard]] bool all_answered() const;
 
   void broken(std::string_view invariant, std::string text) {
@@ -82,10 +82,10 @@ class referee {
   struct call {
     bool owed = true;
     std::size_t answers = 0;
-    marks before = {};      ///< Of the tokens handed out before it began.
-    std::size_t world = 0;  ///< Times that the server had been wiped.
+    marks before = {};      ///< The largest tokens that were issued before the call began.
+    std::size_t world = 0;  ///< How often the server had been wiped when the call began.
     referee::told told = referee::told::nothing;
-    bool may_be_undone = false;  ///< By a restore.
+    bool may_be_undone = false;  ///< A restore may have undone it.
   };
 
   [[nodiscard]] bool ordered() const noexcept { return permits_ == 1; }
@@ -97,7 +97,7 @@ class referee {
   regime where_;
   const std::size_t permits_;
   std::vector<call> calls_;
-  std::map<std::int64_t, grant_mode> tokens_;  ///< Handed out, with what they are of.
+  std::map<std::int64_t, grant_mode> tokens_;  ///< The issued tokens and their modes.
   marks given_;
   marks used_;
   std::size_t world_ = 0;

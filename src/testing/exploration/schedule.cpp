@@ -23,7 +23,7 @@ constexpr std::array actions = {
     kind_weight{step_kind::release, 3},
     kind_weight{step_kind::write, 9},
 };
-/// Each in half of all schedules, with up to twice this weight.
+/// Each of these faults occurs in half of all schedules, with up to twice this weight.
 constexpr std::array faults = {
     kind_weight{step_kind::close, 2},        kind_weight{step_kind::cut, 5},        kind_weight{step_kind::drop, 4},
     kind_weight{step_kind::lose_request, 4}, kind_weight{step_kind::lose_reply, 4}, kind_weight{step_kind::crash, 2},
@@ -72,11 +72,11 @@ step draw_step(dice& random, const exploration_schedule& in, step_kind kind, dur
   return one;
 }
 
-/// By time, and with readers among those who acquire. Those are drawn with dice of their own: who is a reader changes nothing
-/// else of a seed.
+/// Sorts the steps by time, and makes some acquisitions shared. The modes come from a separate generator, so that they
+/// change nothing else in a seed's schedule.
 exploration_schedule in_order(exploration_schedule drawn, std::uint64_t seed) {
   std::minstd_rand modes(static_cast<std::uint32_t>(seed));
-  modes.discard(3);  // neighbouring seeds begin alike
+  modes.discard(3);  // neighbouring seeds start with similar numbers
   for (auto& one : drawn.steps) {
     if (one.kind == step_kind::acquire && modes() % 2 == 0) one.mode = grant_mode::shared;
   }
@@ -120,7 +120,7 @@ exploration_schedule draw_with_tick(std::uint64_t seed, const schedule_limits& w
     }
   }
 
-  std::vector<step_kind> bag;  // a kind as often as its weight
+  std::vector<step_kind> bag;  // holds each kind as often as its weight
   const auto add = [&](kind_weight one) { bag.insert(bag.end(), one.weight, one.kind); };
   std::for_each(actions.begin(), actions.end(), add);
   const auto maybe = [&](kind_weight one) {
@@ -137,7 +137,7 @@ exploration_schedule draw_with_tick(std::uint64_t seed, const schedule_limits& w
   for (std::size_t i = 0; i < drawn.contenders; ++i) {
     drawn.steps.push_back({.at = random.until(milliseconds(300)), .kind = step_kind::acquire, .whom = i});
   }
-  // What follows closely upon another step meets its requests on their way.
+  // A step that closely follows another one finds that step's requests still in flight.
   auto at = milliseconds(300) + random.until(milliseconds(300));
   auto count = 20 + random.below(20);
   if (within.most_steps != 0) count = std::min<std::uint64_t>(count, within.most_steps);

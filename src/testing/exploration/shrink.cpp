@@ -4,8 +4,7 @@
 
 namespace zkr::testing {
 
-// Delta debugging: pieces of half of the steps are left out, then of a quarter, and so on down to single steps, until no
-// single step can be left out.
+// Delta debugging: tries to omit half of the steps, then a quarter, and so on, until no single step can be omitted.
 exploration_schedule shrink(const exploration_subject& recipe, exploration_schedule failing, std::string_view invariant,
                             const exploration_bounds& bounds, std::size_t runs) {
   const auto still_fails = [&](const exploration_schedule& without) {

@@ -64,7 +64,7 @@ void stage::step_clock(std::size_t number, duration by) {
 }
 
 void stage::play_steps() {
-  // What is to be done when, beside the steps themselves: the ends of what lasts.
+  // The times at which the steps with a duration end.
   std::multimap<duration, lasting> ends;
   for (std::size_t i = 0; i < schedule_.steps.size() || !ends.empty();) {
     if (failed()) return;
@@ -88,7 +88,7 @@ void stage::play_steps() {
   }
 }
 
-/// The participant that a step is about; nobody where it is about a server or the servers' data.
+/// Returns the participant that a step affects, or `nobody` if it affects a server or the servers' data.
 std::size_t stage::target(const step& one, std::size_t place) const {
   const bool of_data =
       one.kind == step_kind::delete_tree || one.kind == step_kind::restore || one.kind == step_kind::age_versions;
@@ -101,7 +101,7 @@ std::size_t stage::target(const step& one, std::size_t place) const {
   return place % all_.size();
 }
 
-/// A step about a server that is not named by its number, as it is at this moment.
+/// Resolves a symbolic server, such as the leader, to its current number.
 step stage::with_server(step one) const {
   const auto leader = world_.leader().value_or(0);
   if (one.whom == step::leader) one.whom = leader;
@@ -113,7 +113,7 @@ step stage::with_server(step one) const {
   return one;
 }
 
-/// The server of the one who holds, or of anybody.
+/// Returns the holder's server, or else the server of any participant.
 std::size_t stage::home() const {
   std::optional<std::size_t> found;
   for (const auto& one : all_) {
@@ -139,7 +139,7 @@ bool stage::start(const step& one, std::size_t place, std::size_t number) {
   const auto state = static_cast<std::size_t>(whom.now());
   const auto session = static_cast<std::size_t>(whom.session());
   const auto which = static_cast<std::size_t>(one.kind);
-  // Before it is done, so that what it causes at once comes after it; taken back where it does nothing.
+  // Record the step first, so that its immediate effects follow it in the history. Remove it again if it has no effect.
   record_.note(kind::step, number, static_cast<std::int64_t>(place));
   if (!perform(one, place, whom)) {
     record_.history.pop_back();
@@ -179,7 +179,7 @@ bool stage::perform(const step& one, std::size_t place, participant& whom) {
   return is_rare(one.kind) ? events_.start(place, whom) : disturb(one, whom);
 }
 
-/// A fault of the network of a process that lives.
+/// Injects a network fault into a live process.
 bool stage::disturb(const step& one, participant& whom) {
   switch (one.kind) {
     case step_kind::cut:
@@ -256,7 +256,7 @@ void stage::calm_down() {
   if (after.leases_pending) (void)until([&] { return !after.leases_pending; }, 2 * recovery());
 }
 
-/// No time limit would end a run in which calls fail at once and are repeated at once.
+/// No time limit would end a run in which calls fail and are retried without any time passing.
 void stage::look_for_livelock() {
   constexpr std::size_t most_in_one_instant = 20'000;
   if (std::exchange(instant_, world_.now()) != instant_) events_in_instant_ = 0;

@@ -10,8 +10,8 @@
 
 namespace zkr::testing {
 
-/// The world of one run, and a schedule that is played in it: faults happen to whoever takes part. What these do, and how it
-/// is judged, is added by those who derive from it.
+/// Plays a schedule in a simulation, and injects its faults into the participants. Subclasses define what the
+/// participants do, and how that is checked.
 class stage {
  public:
   stage(const exploration_subject& recipe, const exploration_schedule& schedule, const exploration_bounds& bounds);
@@ -20,26 +20,26 @@ class stage {
   virtual ~stage() = default;
 
  protected:
-  /// Another process.
+  /// Creates a participant in a new process.
   virtual std::unique_ptr<participant> enter(std::size_t number) = 0;
-  /// One that was closed or dead is there again.
+  /// Called when a closed or dead participant is back.
   virtual void begin_again(std::size_t number) = 0;
-  /// One is closed or dead.
+  /// Called when a participant has closed its client or died.
   virtual void gone(std::size_t /*number*/) {}
-  /// A step that is no fault. @return whether it does something.
+  /// Performs a step that is not a fault. Returns whether it has an effect.
   virtual bool act(const step& one, participant& whom) = 0;
-  /// The server is about to lose everything. @return false where that is not to happen.
+  /// Called before the server loses its data. Returns false to prevent that.
   virtual bool wipe() = 0;
-  /// After every event.
+  /// Called after every event.
   virtual void look() = 0;
 
   void add(std::size_t number);
   void play_steps();
   /// Ends all faults, and waits until rare events excuse no holder any more.
   void calm_down();
-  /// All are closed: every call ends, and nothing of the recipe is left.
+  /// After all clients have closed, checks that every call completes and that none of the recipe's znodes remain.
   void clean_up(const std::vector<std::string>& own_nodes);
-  /// Lets time pass. @return whether `condition` came true within `limit`, and nothing was violated until then.
+  /// Runs the simulation. Returns true if `condition` became true within `limit`, without a violation.
   template <typename Condition>
   bool until(Condition condition, duration limit) {
     const auto end = world_.now() + limit;
@@ -54,9 +54,10 @@ class stage {
     if (!met) world_.run_for(end - world_.now());
     return met && !failed();
   }
-  /// Recipes are right to wait where the servers are not what servers are.
+  /// Reports a failure to recover. If the simulated servers disagree, it reports that instead, because a recipe may
+  /// then rightly wait.
   void no_recovery(const std::string& what);
-  /// The run, when it is over.
+  /// Returns the finished run.
   exploration_run finish_run();
 
   [[nodiscard]] bool failed() const noexcept { return judge_.violated().has_value(); }
@@ -72,7 +73,7 @@ class stage {
   time_point caught_up_;
 
  private:
-  /// Something that goes on: the step's place, and the participant that it was about.
+  /// A step that is still in effect: its index, and the participant that it affects.
   struct lasting {
     std::size_t place;
     std::size_t whom;
@@ -101,9 +102,9 @@ class stage {
   rare_events events_;
   time_point instant_ = {};
   std::size_t events_in_instant_ = 0;
-  std::map<const participant*, std::size_t> cuts_;   ///< That last now.
-  std::map<std::size_t, duration> clock_offsets_;    ///< By the number of the participant.
-  std::map<std::size_t, predecessor> predecessors_;  ///< By the place of the crash in the schedule.
+  std::map<const participant*, std::size_t> cuts_;   ///< The number of partitions in effect.
+  std::map<std::size_t, duration> clock_offsets_;    ///< Keyed by participant number.
+  std::map<std::size_t, predecessor> predecessors_;  ///< Keyed by the index of the crash step.
   std::vector<std::unique_ptr<participant>> graves_;
   std::vector<std::unique_ptr<participant>> all_;
 };

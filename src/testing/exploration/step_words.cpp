@@ -17,7 +17,7 @@ string_view outcome_of(const error& problem) {
   return to_string(problem.code());
 }
 
-/// An event's name, and what more there is to say of it.
+/// An event's name and its optional outcome.
 struct words {
   string_view event;
   string_view outcome = {};

@@ -6,9 +6,8 @@
 
 namespace zkr::testing {
 
-/// A recipe's step in the words of PROTOCOL.md.
+/// Describes a recipe's step in the terms of PROTOCOL.md.
 [[nodiscard]] transition in_words(const recipes::machine_step& step);
-/// A session's.
 [[nodiscard]] transition in_words(session_state from, const session_info& to);
 
 }  // namespace zkr::testing

@@ -58,7 +58,7 @@ std::vector<transition_set::count> transition_set::all() const {
     if (slot.times != 0) found.push_back(slot);
   }
   std::sort(found.begin(), found.end(), [](const count& a, const count& b) { return a.what < b.what; });
-  std::vector<count> merged;  // the same word may stand at two places
+  std::vector<count> merged;  // equal strings may have different addresses
   for (const auto& one : found) {
     if (!merged.empty() && merged.back().what == one.what) {
       merged.back().times += one.times;

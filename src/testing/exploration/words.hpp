@@ -6,15 +6,15 @@
 
 namespace zkr::testing {
 
-/// "a" for the first contender; "" for nobody.
+/// Returns "a" for the first contender, and "" for history_entry::nobody.
 [[nodiscard]] std::string name_of(std::size_t contender);
-/// "12.345678", in seconds.
+/// Formats a time in seconds, as in "12.345678".
 [[nodiscard]] std::string in_seconds(duration time);
-/// "cut for 2.5 s": what a step does, without whom and when.
+/// Describes a step without its target and time, as in "cut for 2.5 s".
 [[nodiscard]] std::string describe(const step& one);
-/// Whether an acquisition that `began` is one of a shared grant.
+/// Whether the acquisition of a `began` entry is shared.
 [[nodiscard]] bool shared(const history_entry& began);
-/// "grant ended, token 17".
+/// Describes a history entry, as in "grant ended, token 17".
 [[nodiscard]] std::string describe(const history_entry& one, const exploration_schedule& of);
 
 }  // namespace zkr::testing

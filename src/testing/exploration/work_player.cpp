@@ -58,7 +58,7 @@ class work_player final : public stage {
     judge_.broken(wrong->invariant, wrong->text);
   }
 
-  /// A workload cannot tell on which servers the leases of its holders rest.
+  /// A workload cannot tell through which servers its holders have renewed their leases.
   [[nodiscard]] bool is_excused(std::string_view invariant) const {
     return (invariant == "one holder" || invariant == "one owner") &&
            std::any_of(here_.begin(), here_.end(), [](const worker* one) { return one->has_excused_lease(); });
@@ -68,7 +68,7 @@ class work_player final : public stage {
     const auto calm = world_.now();
     std::size_t looks = 0;
     work_->calm();
-    // Once until everybody is connected again, and once for what they have to do then.
+    // Allow one recovery time for all clients to reconnect, and another for their remaining work.
     if (until([&] { return looks++ % 8 == 0 && work_->settled(); }, 2 * recovery())) {
       run_.recovery = world_.now() - calm;
     } else if (!failed()) {
@@ -85,7 +85,7 @@ class work_player final : public stage {
 
   const exploration_subject& recipe_;
   const std::unique_ptr<exploration_work> work_;
-  std::size_t expirations_ = 0;  ///< That were looked at.
+  std::size_t expirations_ = 0;  ///< The number of session expiries at the previous check.
   bool has_verdict_ = false;     ///< A workload keeps only its first violation.
   std::vector<worker*> here_;
 };

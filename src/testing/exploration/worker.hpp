@@ -8,17 +8,17 @@
 
 namespace zkr::testing {
 
-/// Somebody who takes part in a work: the calls that are under way, and when their answers are due.
+/// A participant in a workload. It tracks its pending calls and their deadlines.
 class worker final : public participant {
  public:
   using participant::participant;
 
   [[nodiscard]] state now() const noexcept override;
-  /// Its present client, as the work sees it.
+  /// Its current client, as the workload sees it.
   [[nodiscard]] work_place place();
-  /// Does one step of the work; what it waits for ends after `timeout`, unless that is 0.
+  /// Performs one step of the workload. The step's `span` is the timeout of its calls, unless it is 0.
   bool act(exploration_work& in, const step& what);
-  /// Fires the stop token of all that it waits for.
+  /// Cancels all its pending calls through their stop token.
   bool withdraw();
 
   void look(bool sessions_ended, duration answer);
@@ -36,7 +36,7 @@ class worker final : public participant {
 
   std::vector<call> calls_;
   std::stop_source stop_;
-  time_point due_ = no_deadline;  ///< Of what begins now.
+  time_point due_ = no_deadline;  ///< The deadline for calls that begin now.
   bool acting_ = false;
   time_point awake_since_ = into().now();
 };

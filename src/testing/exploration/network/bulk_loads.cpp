@@ -11,7 +11,7 @@ namespace zkr::testing {
 namespace {
 
 constexpr std::size_t largest_bulk_znode = 900'000;
-/// What the protocol adds to the data of a znode, with its listing.
+/// The protocol's overhead per znode, including its entry in the list of children.
 constexpr std::size_t bulk_overhead_bytes = 200;
 
 std::string bulk_path(std::size_t number) { return "/bulk/" + std::to_string(number); }

@@ -11,7 +11,7 @@ namespace {
 
 sim_host& machine_of(participant& one) { return static_cast<sim_process&>(one.process()).host(); }
 
-/// Such a client may know only one address, and so cannot tell that another ensemble has got it.
+/// Such a client may know only one address, and so cannot tell that another ensemble has taken it over.
 bool starts_client_in_dns_outage(const exploration_schedule& schedule) {
   return std::ranges::any_of(schedule.steps, [&](const step& outage) {
     return outage.kind == step_kind::dns_outage && std::ranges::any_of(schedule.steps, [&](const step& one) {

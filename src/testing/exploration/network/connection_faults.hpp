@@ -18,7 +18,7 @@ class connection_faults {
   [[nodiscard]] static bool handles(step_kind kind) noexcept {
     return kind == step_kind::slow_handshakes || kind == step_kind::dns_outage || kind == step_kind::move_server;
   }
-  /// Starts the step at `place`, and returns whether it does something.
+  /// Starts the step at index `place`, and returns whether it has an effect.
   bool start(std::size_t place, participant& whom);
   void finish(std::size_t place);
   /// The stage calls this after every event.
@@ -39,7 +39,7 @@ class connection_faults {
   recorder& into_;
   sim_names* names_ = nullptr;
   duration slowest_handshake_ = {};
-  std::map<std::size_t, victim> victims_;  ///< By the place of their step.
+  std::map<std::size_t, victim> victims_;  ///< Keyed by step index.
 };
 
 }  // namespace zkr::testing

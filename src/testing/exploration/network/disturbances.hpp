@@ -19,15 +19,15 @@ class disturbances {
   /// Whether the faults until `now`, or the settings of the run, can cost the participant its lease or its session. A closed
   /// connection, a short silence and the client's own traffic cannot.
   [[nodiscard]] bool explain_loss(std::size_t whom, duration now) const;
-  /// Whether a delay of more than T/20 has met a grant before its lease had the full reserve; see docs/client/sessions.md.
-  /// @param disconnected When the participant last lost a connection.
+  /// Whether a delay of more than T/20 has hit a grant before its lease had the full reserve (see
+  /// docs/client/sessions.md). `disconnected` is when the participant last lost a connection.
   [[nodiscard]] bool explain_early_loss(std::size_t whom, duration granted, duration disconnected, duration now) const;
   /// Whether a fault other than a closed connection can have delayed the participant since `from`.
   [[nodiscard]] bool explain_delay(std::size_t whom, duration from) const;
 
  private:
   [[nodiscard]] bool settings_allow_lease(std::size_t whom) const;
-  /// Returns for how long, in all, the faults that reach past `from` can have kept the participant from renewing.
+  /// Returns the total time for which the faults that last past `from` can have kept the participant from renewing.
   [[nodiscard]] duration outage_since(std::size_t whom, duration from, duration reconnect) const;
 
   const exploration_schedule& schedule_;

@@ -20,7 +20,7 @@ class follower_stalls {
     return kind == step_kind::stall_follower || kind == step_kind::hold_write;
   }
   [[nodiscard]] static bool occur_in(const exploration_schedule& schedule);
-  /// Starts the step at `place`, and returns whether it does something.
+  /// Starts the step at index `place`, and returns whether it has an effect.
   bool start(std::size_t place, participant& whom);
   void finish(std::size_t place);
   /// Records when a write is held and released. The stage calls this after every event.
@@ -45,8 +45,8 @@ class follower_stalls {
   simulation& world_;
   recorder& into_;
   sim_ensemble* ensemble_ = nullptr;
-  std::map<std::size_t, stalled_link> links_;  ///< By the place of their step.
-  std::map<std::size_t, hold> holds_;          ///< Likewise.
+  std::map<std::size_t, stalled_link> links_;  ///< Keyed by step index.
+  std::map<std::size_t, hold> holds_;          ///< Keyed by step index.
 };
 
 }  // namespace zkr::testing

@@ -45,7 +45,7 @@ class stall_author {
     act(at, step_kind::release, whom);
   }
 
-  /// Returns a time at which the recipe is free.
+  /// Makes all contenders withdraw and release. Returns a time at which the recipe is free.
   duration all_rest(duration at) {
     for (std::size_t i = 0; i < into_.contenders; ++i) rest(at, i);
     return at + timeout_ / 10;
@@ -88,7 +88,8 @@ class stall_author {
     return random_.one_in(3) ? second_stall(kind, random_.one_in(2) ? end : at + random_.until(busy), whom) : end;
   }
 
-  /// The only call times out during its first round trips, so no retry and no rival makes its write fail.
+  /// A single call times out during its first round trips, so neither a retry nor another contender makes
+  /// its write fail.
   duration give_up(step_kind kind, duration at) {
     const auto whom = random_.below(into_.contenders);
     at = all_rest(at);

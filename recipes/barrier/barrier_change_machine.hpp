@@ -35,10 +35,10 @@ class barrier_change_machine final : public settled_machine {
   const barrier_options options_;
   const goal goal_;
   const std::string parent_;
-  const std::string guard_stem_;  // What the guards of this barrier have in front of their UUIDs.
+  const std::string guard_stem_;  // the part of a guard's name that precedes the UUID
   std::string guard_;             // It is empty unless the guard may exist.
-  /// The other guards of the first listing, as far as they still exist. A later guard belongs to a concurrent call. Leaving
-  /// it alone keeps concurrent calls from interrupting each other for ever.
+  /// The other guards from the first listing that still exist. A later guard belongs to a concurrent call, and is left
+  /// alone so that concurrent calls do not interrupt each other forever.
   std::optional<std::vector<std::string>> earlier_guards_;
   bool needs_parents_ = false;
   bool is_changing_ = false;  // A transaction that changes the barrier has not been answered.

@@ -6,7 +6,7 @@
 
 namespace zkr::recipes {
 
-/// Waits until a node is not there. PROTOCOL.md has the table that this class follows.
+/// Waits until a znode does not exist. PROTOCOL.md has the state table.
 class barrier_machine final : public settled_machine {
  public:
   explicit barrier_machine(std::string path) : settled_machine("barrier", std::move(path)) {}

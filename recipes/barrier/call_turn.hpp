@@ -11,7 +11,7 @@
 
 namespace zkr::recipes {
 
-/// The right of one call to act on a path. The calls of one client get it one after the other, in the order of their requests.
+/// Serializes one client's calls on a path, in the order of their requests. The call that holds the turn may proceed.
 class call_turn {
  public:
   /// Starts a call. It returns true if the call keeps its turn, and will call pass().

@@ -22,7 +22,7 @@ error no_broker(std::string_view why) {
   return error(errc::data_inconsistency, "parse_broker", {}, "invalid broker JSON: " + std::string(why));
 }
 
-/// A member of an object as a number; `otherwise` where it is none.
+/// Returns an integer field of an object, or `otherwise` if the field is missing or is not an integer.
 std::int64_t number(const json& of, const char* name, std::int64_t otherwise) {
   const auto found = of.find(name);
   if (found == of.end() || !found->is_number_integer()) return otherwise;
@@ -40,7 +40,7 @@ std::int64_t number_in(const std::string& digits) {
   return value;
 }
 
-/// "LISTENER://host:port", the host maybe in brackets, maybe empty.
+/// Parses "LISTENER://host:port". The host may be in brackets, or empty.
 std::optional<broker_endpoint> parse_endpoint(std::string_view uri) {
   const auto slashes = uri.find("://");
   const auto colon = uri.rfind(':');
@@ -89,7 +89,7 @@ json broker_object(const broker_info& of) {
   return all;
 }
 
-/// Text that is not UTF-8 is written with the characters that stand for that, rather than thrown at the caller.
+/// Replaces invalid UTF-8 with U+FFFD instead of throwing.
 std::string dump(const json& what) { return what.dump(-1, ' ', false, json::error_handler_t::replace); }
 
 }  // namespace
@@ -142,8 +142,8 @@ namespace recipes {
 // The rules of Kafka's EndPoint, SecurityProtocol, Broker and SupportedVersionRange.
 std::string unreadable_to_kafka(const broker_info& of) {
   constexpr std::array<std::string_view, 4> protocols{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"};
-  constexpr std::string_view of_hosts =
-      "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-%._:";  // of IPv6 addresses, too
+  // These include the characters of IPv6 addresses.
+  constexpr std::string_view of_hosts = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-%._:";
   std::set<std::string> listeners;
   for (const auto& one : of.endpoints) {
     const auto printable = [](char c) { return c >= ' ' && c <= '~'; };

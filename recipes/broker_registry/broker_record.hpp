@@ -9,11 +9,11 @@
 
 namespace zkr::recipes {
 
-/// One life of one process, as it stands beside Kafka's fields in a broker's JSON: what another process on the same host
-/// needs to prove it dead.
+/// Identifies one run of a process. It is stored beside Kafka's fields in a broker's JSON, so that another process on
+/// the same host can prove that the process is dead.
 struct incarnation {
-  std::string boot_id;  ///< Of the kernel: another one after every boot.
-  std::string host;     ///< So that copies of a running machine are told apart, where they have names of their own.
+  std::string boot_id;        ///< The kernel's boot ID, which changes with every boot.
+  std::string host;           ///< Distinguishes clones of a running machine, if they have different host names.
   std::string pid_namespace;  ///< "pid:[4026531836]"
   std::int64_t pid = 0;
   std::int64_t start_time = 0;  ///< Clock ticks since the boot.
@@ -22,24 +22,25 @@ struct incarnation {
   friend bool operator==(const incarnation&, const incarnation&) = default;
 };
 
-/// Why Kafka could not read this broker's JSON, and would fail at it; "": it can.
+/// Returns why Kafka would fail to parse this broker's JSON, or "" if it can parse it.
 [[nodiscard]] std::string unreadable_to_kafka(const broker_info& broker);
 
-/// Kafka's JSON, with the record under "zkrecipes"; Kafka passes over what it does not know.
+/// Returns Kafka's JSON with the incarnation under the key "zkrecipes". Kafka ignores unknown keys.
 [[nodiscard]] std::string to_json(const broker_info& broker, const incarnation& of);
 /// Fills in the empty hosts and the missing timestamp of a broker's JSON document. Returns any other data unchanged.
 [[nodiscard]] std::string with_defaults(std::string data, const std::string& host, std::int64_t timestamp);
-/// Adds that record to a broker's JSON document that lacks it. Returns any other data unchanged.
+/// Adds the incarnation to a broker's JSON document that lacks it. Returns any other data unchanged.
 [[nodiscard]] std::string with_incarnation(std::string data, const incarnation& of);
-/// Unset where there is no such record.
+/// Returns std::nullopt if the document has no incarnation.
 [[nodiscard]] std::optional<incarnation> parse_incarnation(std::string_view json);
 
-/// This process. What cannot be found out is empty or 0, and proves nothing.
+/// Describes this process. A field that cannot be determined is empty or 0, and proves nothing.
 [[nodiscard]] incarnation this_incarnation(duration session_timeout);
-/// Whether the process is gone for certain: it ran on this boot of this host and in this pid namespace, and there is no
-/// process of its number, or a younger one. False wherever anything is unknown.
+/// Whether the other process is certainly dead: it ran on this boot of this host and in this PID namespace, and its PID
+/// is now unused or belongs to a newer process. Returns false if anything is unknown.
 ///
-/// Two living namespaces never have the same number: so a record with ours is of ours, or of one that is gone altogether.
+/// Two live namespaces never share a number. So a record with our namespace's number comes from our namespace, or from
+/// one that no longer exists.
 [[nodiscard]] bool proven_dead(const incarnation& other, const incarnation& ours);
 
 }  // namespace zkr::recipes

@@ -27,14 +27,15 @@ std::string link_target(const char* file) {
              : std::string();
 }
 
-/// Field 22 of /proc/PID/stat; 0 where it cannot be read. The second field, the program's name, may hold anything.
+/// Returns field 22 of /proc/PID/stat, or 0 if it cannot be read. Field 2, the program's name, may contain any
+/// character.
 std::int64_t start_time_of(const std::string& pid) {
   const auto line = first_line("/proc/" + pid + "/stat");
   const auto name_end = line.rfind(')');
   if (name_end == std::string::npos) return 0;
   std::istringstream fields(line.substr(name_end + 1));
   std::string skipped;
-  constexpr int fields_between = 19;  // from the third to the twenty-first
+  constexpr int fields_between = 19;  // fields 3 to 21
   for (int i = 0; i < fields_between; ++i) fields >> skipped;
   std::int64_t ticks = 0;
   fields >> ticks;
@@ -58,7 +59,7 @@ bool proven_dead(const incarnation& other, const incarnation& ours) {
   const bool here =
       other.boot_id == ours.boot_id && other.host == ours.host && other.pid_namespace == ours.pid_namespace;
   if (!known || !here) return false;
-  // Not by /proc alone, which may hide the processes of others (hidepid).
+  // Use kill() first, because /proc may hide other users' processes (hidepid).
   if (::kill(static_cast<pid_t>(other.pid), 0) != 0 && errno == ESRCH) return true;
   const auto started = start_time_of(std::to_string(other.pid));
   return started != 0 && started != other.start_time;

@@ -31,7 +31,7 @@ std::optional<error> why_refused(const operations& client, const change_notifica
   return std::nullopt;
 }
 
-/// `done` on the client's inner strand, or within this call.
+/// `done` runs on the client's inner strand, or inside this call.
 void begin(const operations& client, const change_notifications_options& at, std::shared_ptr<recipes::receipts> box,
            std::string data, transaction update, handler<std::int64_t> done, call_options wait) {
   if (auto refusal = why_refused(client, at)) return done(*std::move(refusal));

@@ -14,8 +14,8 @@ std::optional<std::int32_t> sequence_of(std::string_view name, std::string_view 
   return parse_sequence(name.substr(prefix.size()), {});
 }
 
-/// How many children the node has ever had, twice, modulo 2^32: the cversion that servers show is that less the number of
-/// those who are there.
+/// Returns twice the number of children ever created, modulo 2^32. Servers report cversion = 2 x creations -
+/// num_children.
 std::uint32_t twice_creations(const stat_t& of) noexcept {
   return static_cast<std::uint32_t>(of.cversion) + static_cast<std::uint32_t>(of.num_children);
 }
@@ -30,7 +30,7 @@ bool change_reader_machine::position::before(const position& other) const noexce
   return czxid != other.czxid ? czxid < other.czxid : sequence_before(sequence, other.sequence);
 }
 
-/// All is read again in a new session: its server may show the directory as it was before, or another one.
+/// A new session reads everything again, because its server may show an older state or a recreated directory.
 void change_reader_machine::begin() {
   tree_watch_ = tree_watch::unset;
   read_anew();
@@ -105,8 +105,8 @@ void change_reader_machine::on_tree_event(const watch_fired& fired) {
   on_watch();
 }
 
-/// The server sends the event for a change before any reply that shows it. If the events account for the directory's stat, they
-/// therefore say what a listing would say.
+/// The server sends the event for a change before any reply that shows it. So if the events explain the directory's
+/// stat, they give the same result as a listing.
 void change_reader_machine::on_checked(settled<stat_t> directory) {
   const auto events = std::exchange(announced_, {});
   const auto children = static_cast<std::uint32_t>(listed_stat_.num_children) + events.creations - events.deletions;
@@ -148,7 +148,7 @@ void change_reader_machine::on_listed(settled<child_list> all) {
   ask(check_exists{path(), true}, &change_reader_machine::on_directory, &change_reader_machine::on_watch);
 }
 
-/// The directory is older than what was reported. Behind a fence, that cannot be because the server lags.
+/// The directory is older than what was reported. Listing it again after a write barrier rules out a lagging server.
 void change_reader_machine::list_behind_fence() {
   forget_listing();
   fenced_ = true;
@@ -187,9 +187,9 @@ void change_reader_machine::take_names(const child_list& all) {
   if (reading_ == 0) tell_news();
 }
 
-/// Of a directory that was missing.
+/// Handles the exists reply for a directory that was missing.
 void change_reader_machine::on_directory(settled<stat_t> directory) {
-  if (directory) return read_anew();  // without this watch, which says nothing of a directory's children
+  if (directory) return read_anew();  // This drops the exists watch, which does not report children.
   if (!directory.is(errc::no_node)) return refused(directory.error());
   directory_ = 0;
   creations_.reset();
@@ -231,7 +231,7 @@ void change_reader_machine::read_again_later() {
   if (const auto why = std::exchange(failure_, std::nullopt)) refused(*why);
 }
 
-/// All that the last list has shown is read.
+/// Reports the new notifications, once all in the last listing have been read.
 void change_reader_machine::tell_news() {
   std::sort(found_.begin(), found_.end(), [](const found& a, const found& b) { return a.at.before(b.at); });
   change_report news{.may_have_missed = missed_some()};
@@ -245,7 +245,7 @@ void change_reader_machine::tell_news() {
   end_round();
 }
 
-/// Whether others were created in the directory since the last report than those found. Remembers how many by now.
+/// Whether the number of children created since the last report differs from the number found. Updates `creations_`.
 bool change_reader_machine::missed_some() {
   const auto listed_creations = twice_creations(listed_stat_);
   if (!creations_) {
@@ -253,12 +253,12 @@ bool change_reader_machine::missed_some() {
     return true;
   }
   const auto twice = static_cast<std::int32_t>(listed_creations - *creations_);
-  if (twice < 0) return false;  // a server that is behind the one that was asked before
+  if (twice < 0) return false;  // This server lags behind the previous one.
   creations_ = listed_creations;
   return static_cast<std::size_t>(twice) != 2 * found_.size();
 }
 
-/// Every reader tries the same transaction, so it has to be rare where notifications expire one by one.
+/// Every reader tries the same transaction, so deletions are batched even if notifications expire one by one.
 void change_reader_machine::remove_old() {
   if (!settings_.retention || removing_) return;
   const auto newest = std::max_element(listed_.begin(), listed_.end(),
@@ -287,7 +287,7 @@ void change_reader_machine::remove_old() {
     if (of == directory_) on_removed(names, gone);
     if (!in_round_) remove_old();
   };
-  // Not repeated blindly: a name may be that of a new notification by then, in a new directory.
+  // A lost transaction is not resent, because the directory may have been recreated and the names reused by then.
   send_write(commit{std::move(all)},
              late_copy::accepted("It can hit a recreated directory, whose readers then report a gap."), removed,
              [this] { removing_ = false; });

@@ -25,30 +25,30 @@ struct change_reader_settings {
 /// Follows a directory of notifications, and removes the old ones. PROTOCOL.md has the table that this class follows.
 class change_reader_machine final : public settled_machine {
  public:
-  /// `*reports` has one more.
+  /// A report was appended to `*reports`.
   static constexpr int emit_report_ready = 1;
-  /// Between two attempts where the server refuses to list the directory.
+  /// The delay between retries if the server rejects the listing of the directory.
   static constexpr duration pause = std::chrono::seconds(1);
-  /// Between two checks of a directory that has a persistent watch, which is silent about unreadable children.
+  /// The interval between checks of a directory that has a persistent watch, which does not report unreadable children.
   static constexpr duration check_interval = std::chrono::seconds(10);
   /// The limits of one transaction that deletes expired notifications.
   static constexpr std::size_t most_removals = 500;
   static constexpr std::size_t most_removal_bytes = 100'000;
-  /// Expired notifications wait until they are one in so many of the others, or fill a transaction.
+  /// Expired notifications are deleted once there is one for this many retained ones, or once they fill a transaction.
   static constexpr std::size_t retained_per_removal = 16;
 
-  /// @param reports  where the reports go, for the glue to take.
+  /// @param reports Receives the reports, which change_watch then delivers.
   change_reader_machine(change_reader_settings settings, std::shared_ptr<std::vector<change_report>> reports);
 
  private:
-  /// Where a notification stands among all that there ever were.
+  /// A notification's position in the order of all notifications.
   struct position {
     std::int64_t czxid = 0;
-    std::int32_t sequence = 0;  ///< Among those of one transaction.
+    std::int32_t sequence = 0;  ///< Orders the notifications of one transaction.
     [[nodiscard]] bool before(const position& other) const noexcept;
   };
   struct listed {
-    position at;                    ///< czxid 0: it is not read, or must not be.
+    position at;                    ///< The czxid is 0 if the znode has not been read yet, or is unreadable.
     std::int64_t ctime = 0;         ///< Milliseconds.
     bool removal_answered = false;  ///< It is deleted, or the server has rejected that.
   };
@@ -60,7 +60,7 @@ class change_reader_machine final : public settled_machine {
   enum class tree_watch : std::uint8_t { unset, set, failed };
   /// What the persistent watch has reported since the directory was last listed or checked.
   struct announced {
-    std::map<std::string, bool> exists;  ///< By the names of notifications.
+    std::map<std::string, bool> exists;  ///< Keyed by the notification's name.
     std::uint32_t creations = 0;
     std::uint32_t deletions = 0;
   };
@@ -98,14 +98,14 @@ class change_reader_machine final : public settled_machine {
   const std::shared_ptr<std::vector<change_report>> reports_;
   name_reports unknown_;
 
-  tree_watch tree_watch_ = tree_watch::unset;  // of this connection
+  tree_watch tree_watch_ = tree_watch::unset;  // for the current connection
   announced announced_;
   bool in_round_ = false;
   bool round_is_due_ = false;             // a watch has fired during this round
   bool removing_ = false;                 // a transaction is in flight
-  bool fenced_ = false;                   // the list that is out follows a fence
-  std::size_t reading_ = 0;               // how many reads are out
-  std::map<std::string, listed> listed_;  // what stood in the directory by the last list
+  bool fenced_ = false;                   // the listing in flight follows a write barrier
+  std::size_t reading_ = 0;               // the number of reads in flight
+  std::map<std::string, listed> listed_;  // the directory's notifications, as of the last listing
 
   // Of all sessions:
   std::int64_t directory_ = 0;              // its czxid; 0: there is none, or it was never read

@@ -10,12 +10,12 @@
 
 namespace zkr::recipes {
 
-/// What stands between a subscriber and his change_reader_machine.
+/// Connects a subscriber to its change_reader_machine.
 class change_watch final : public driver::listener, public std::enable_shared_from_this<change_watch> {
  public:
   using report_handler = unique_function<void(const change_report&)>;
 
-  /// Starts it. @param refusal  set: nothing can be read with these settings, which is all that is reported.
+  /// Starts the machine. If `refusal` is set, the settings are unusable, and only that error is reported.
   [[nodiscard]] subscription begin(const operations& client, change_reader_settings settings,
                                    std::optional<error> refusal, report_handler handler);
 
@@ -32,7 +32,7 @@ class change_watch final : public driver::listener, public std::enable_shared_fr
       std::make_shared<std::vector<change_report>>();  // on the client's inner strand only
 
   std::mutex mutex_;
-  bool stopped_ = false;  // guarded by mutex_, as the next
+  bool stopped_ = false;  // This and the next member are guarded by mutex_.
   std::weak_ptr<driver> driver_;
 };
 

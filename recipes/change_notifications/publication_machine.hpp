@@ -8,21 +8,21 @@
 
 namespace zkr::recipes {
 
-/// What is announced, and where.
 struct publication_settings {
   std::string path;      ///< The directory of the notifications.
-  std::string prefix;    ///< Of their names.
+  std::string prefix;    ///< The prefix of the notifications' names.
   std::string receipts;  ///< The directory of receipts.
-  std::string data;      ///< The notification's.
+  std::string data;      ///< The notification's data.
   transaction update = {};
   acl_list acl = {};
   acl_list parent_acl = {};
 };
 
-/// One change with its notification, applied once. PROTOCOL.md has the rows that it adds to the table of receipts.
+/// Applies a change and creates its notification, exactly once. PROTOCOL.md has the rows that it adds to the state
+/// table of receipted_machine.
 class publication_machine final : public receipted_machine {
  public:
-  /// Applied; `number` is the transaction's zxid.
+  /// The transaction was applied. `number` is its zxid.
   static constexpr int emit_published = 1;
 
   publication_machine(publication_settings settings, std::shared_ptr<receipts> box);
@@ -33,7 +33,7 @@ class publication_machine final : public receipted_machine {
   void on_refused(const error& why, std::size_t at) override;
 
   const publication_settings settings_;
-  bool made_ = false;  // the directories were asked for
+  bool made_ = false;  // the creation of the directories has been requested
 };
 
 }  // namespace zkr::recipes

@@ -4,7 +4,7 @@
 
 namespace zkr::recipes {
 
-/// What errors name.
+/// The recipe's name for errors.
 inline constexpr std::string_view change_recipe = "change_notifications";
 
 }  // namespace zkr::recipes

@@ -19,7 +19,7 @@ claim_election_machine::claim_election_machine(claim_election_options options, c
 
 claim_election_machine::~claim_election_machine() { drop_claim(); }
 
-// ---- looking --------------------------------------------------------------------------------------------------------
+// ---- reading the leader ---------------------------------------------------------------------------------------------
 
 void claim_election_machine::look() {
   if (is_over()) return end();
@@ -62,7 +62,7 @@ void claim_election_machine::follow(const node& other) {
 
 // ---- claiming -------------------------------------------------------------------------------------------------------
 
-/// Nobody leads.
+/// Claims the leadership, after a read has found no leader.
 void claim_election_machine::go_for_it() {
   if (epoch_error_) return fail(*epoch_error_);
   if (!epoch_) return prepare();
@@ -110,7 +110,7 @@ void claim_election_machine::make_claim() {
   attempt_ = attempt{*epoch_->value + 1, epoch_->stat.version};
   transaction writes;
   writes.create(path(), options_.id, {.mode = create_mode::ephemeral, .acl = options_.acl});
-  writes.set(path(), options_.id, 0);  // for its stat: a create in a transaction gives none
+  writes.set(path(), options_.id, 0);  // Only for the stat, which a create in a transaction does not return.
   set_at(writes, options_.epoch_path, std::to_string(attempt_.value), attempt_.version);
   attempt_.guard_index = writes.operations().size();
   guard_.reset();
@@ -118,7 +118,7 @@ void claim_election_machine::make_claim() {
     auto guard = guard_.emplace(options_.epoch_path, uuid()).creation(options_.acl);
     writes.create(std::move(guard.path), "", std::move(guard.options));
   }
-  // A claim that the servers applied late would have no campaign, and the election no leader.
+  // If the servers applied a claim late, no campaign would own the znode, and the election would have no leader.
   send_write(commit{std::move(writes)}, late_copy::raise_version(options_.epoch_path, attempt_.version),
              &claim_election_machine::on_claimed, &claim_election_machine::settle);
 }
@@ -144,12 +144,13 @@ void claim_election_machine::on_claimed(settled<committed> results) {
   if (results.error().failed_operation() == attempt_.guard_index && std::exchange(may_guard_, false))
     return make_claim();
   if (!results.is(errc::no_node)) return fail(results.error());
-  if (results.error().failed_operation() == 2) return look();  // the epoch node
+  if (results.error().failed_operation() == 2) return look();  // the epoch znode is missing
   needs_parents_ = true;
   prepare();
 }
 
-/// Kafka's layout has no place for a receipt: a claim is recognised by its node and the epoch together.
+/// Resolves a claim whose reply was lost. Kafka's layout has no place for a marker znode, so the claim is recognised by
+/// the leader znode and the epoch together.
 void claim_election_machine::settle() {
   ask<read_operation>(read_node{options_.epoch_path}, &claim_election_machine::on_epoch);
   // Another campaign of this client may have sent the same claim with its own guard. only_while() needs ours.
@@ -163,15 +164,16 @@ void claim_election_machine::settle() {
 
 void claim_election_machine::on_settled(settled<node> found) {
   claiming_ = false;
-  // A node of our session that no campaign has: only a claim that lost its reply can have made it, ours or that of another
-  // campaign of this client.
+  // A znode of our session that no campaign owns must come from a claim whose reply was lost. That claim is ours, or
+  // that of another campaign of this client.
   if (!found || found->stat.ephemeral_owner != session_id() || !claims_->take(session_id(), found->stat.czxid)) {
     if (found || found.is(errc::no_node)) discard_guard();
     return on_looked(found);
   }
   claim_ = claim{session_id(), found->stat.czxid, version_after(attempt_.version)};
   node_version_ = found->stat.version;
-  // The claim's second operation took the node to version 1, its third wrote the epoch in the same transaction.
+  // The claim's second operation raised the leader znode to version 1, and its third wrote the epoch with the same
+  // zxid.
   const bool proven = found->data == options_.id && found->stat.version == 1 && epoch_ &&
                       epoch_->value == attempt_.value && epoch_->stat.version == claim_->epoch_version &&
                       epoch_->stat.mzxid == claim_->czxid;
@@ -189,7 +191,7 @@ void claim_election_machine::lead() {
   watch_own_node();
 }
 
-/// Heartbeats check the epoch only; a node that somebody removes is noticed by its watch.
+/// Lease renewals check only the epoch, so a watch has to notice if another client deletes the leader znode.
 void claim_election_machine::watch_own_node() {
   ask(check_exists{path(), true}, &claim_election_machine::on_own_node,
       [this](watch_event_type change) { change == watch_event_type::removed ? displaced() : watch_own_node(); });
@@ -211,7 +213,7 @@ void claim_election_machine::displaced() {
 
 void claim_election_machine::on_cancel() {
   if (leading_) return resign();
-  if (!claiming_ && !claim_) end();  // else what became of the claim decides, or we are leaving already
+  if (!claiming_ && !claim_) end();  // Otherwise the claim's outcome decides, or we are already resigning.
 }
 
 void claim_election_machine::on_session_over() {
@@ -251,7 +253,8 @@ void claim_election_machine::examine() {
   ZKRECIPES_EXPECT(claim_.has_value());
   enter("examining");
   fence_off();
-  // The epoch first: a claim of another's after that raises it, and the resignation that checks it fails.
+  // Read the epoch first. If another candidate claims after that read, it raises the epoch, and our resignation fails
+  // its version check.
   ask_behind<read_operation>(check_exists{options_.epoch_path}, &claim_election_machine::on_epoch);
   ask_behind(check_exists{path()}, &claim_election_machine::on_examined);
 }
@@ -271,7 +274,7 @@ void claim_election_machine::on_examined(settled<stat_t> found) {
   resign();
 }
 
-/// Nothing can be removed under the guard of an epoch that is not there.
+/// Recreates a deleted epoch znode, because the resignation has to check its version.
 void claim_election_machine::repair() {
   enter("repairing");
   make_parents_of(options_.epoch_path);
@@ -290,7 +293,7 @@ void claim_election_machine::rest(const error& refusal) {
   after(pause, &claim_election_machine::examine);
 }
 
-/// Our node is gone.
+/// Called once our leader znode is gone.
 void claim_election_machine::resigned() {
   drop_claim();
   maybe_resigned_ = false;

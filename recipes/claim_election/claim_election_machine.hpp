@@ -12,16 +12,16 @@
 
 namespace zkr::recipes {
 
-/// Whether a campaign waits for its turn, or ends with the name of the leader (`get_or_become_leader`).
+/// Whether a campaign waits to become leader, or returns the current leader (`get_or_become_leader`).
 enum class claim_patience { wait, once };
 
-/// One campaign for a fixed ephemeral node and its epoch. PROTOCOL.md has the table that this class follows; a name in
-/// it is a state or a handler here.
+/// One campaign for an ephemeral znode with a fixed name, and its epoch. The state table in PROTOCOL.md uses the names
+/// of this class's states and handlers.
 class claim_election_machine final : public settled_machine {
  public:
-  /// Emitted by a campaign of patience `once` that found a leader: `text` is the leader's id, `number` its token.
+  /// Emitted if a campaign with claim_patience::once finds a leader. `text` is the leader's ID, and `number` its token.
   static constexpr int emit_other = 1;
-  /// Between two attempts where the server refuses a resignation.
+  /// The delay between retries if the server rejects a resignation.
   static constexpr duration pause = std::chrono::seconds(1);
 
   claim_election_machine(claim_election_options options, claim_patience patience,
@@ -30,19 +30,19 @@ class claim_election_machine final : public settled_machine {
   [[nodiscard]] bool seeks_grant() const noexcept final { return true; }
 
  private:
-  /// The epoch node as the last read saw it.
+  /// The epoch znode as of the last read.
   struct epoch {
     stat_t stat;
-    std::optional<std::int64_t> value;  // unset: not a number
+    std::optional<std::int64_t> value;  // unset if the data is not a valid epoch
   };
-  /// What the last claim would make of the epoch node.
+  /// The write that the last claim makes to the epoch znode, if it is applied.
   struct attempt {
     std::int64_t value = 0;
-    std::int32_t version = 0;     // before it
-    std::size_t guard_index = 0;  // of the operation that creates the guard
+    std::int32_t version = 0;     // the version before the write
+    std::size_t guard_index = 0;  // the index of the operation that creates the guard
     bool lacks_guard = false;     // a read after its lost reply did not find the guard
   };
-  /// A node that is ours.
+  /// A leader znode that this campaign owns.
   struct claim {
     std::int64_t session_id = 0;
     std::int64_t czxid = 0;
@@ -66,7 +66,7 @@ class claim_election_machine final : public settled_machine {
   void on_examined(settled<stat_t> found);
   void on_repaired(settled<created> made);
 
-  // What the table's actions are made of.
+  // The actions of the state table.
   void look();
   void go_for_it();
   void prepare();
@@ -90,18 +90,18 @@ class claim_election_machine final : public settled_machine {
   const claim_patience patience_;
   const std::shared_ptr<claim_register> claims_;
 
-  std::optional<epoch> epoch_;        // unset: there is none, or epoch_error_
-  std::optional<error> epoch_error_;  // the last read of the epoch node was refused
+  std::optional<epoch> epoch_;        // unset if the znode is missing, or if epoch_error_ is set
+  std::optional<error> epoch_error_;  // set if the last read of the epoch znode was rejected
   attempt attempt_;
   std::optional<claim> claim_;
-  std::optional<tree_guard> guard_;  // of the last claim; a child of the epoch node
+  std::optional<tree_guard> guard_;  // the last claim's guard, a child of the epoch znode
   bool may_guard_ = true;            // until the server rejects a guard
-  std::int32_t node_version_ = 0;    // of our node
-  bool claiming_ = false;            // what became of the last claim is not known yet
-  bool leading_ = false;             // a grant was asked for, and the resignation has not begun
-  bool needs_parents_ = false;       // the claim found no parent for the node
+  std::int32_t node_version_ = 0;    // the version of our leader znode
+  bool claiming_ = false;            // the outcome of the last claim is not known yet
+  bool leading_ = false;             // a grant was requested, and the resignation has not begun
+  bool needs_parents_ = false;       // the claim failed because the leader znode's parent is missing
   bool maybe_resigned_ = false;      // a resignation's reply was lost
-  bool reported_ = false;            // a refused resignation
+  bool reported_ = false;            // a rejected resignation has been reported
   bool reported_persistent_ = false;
 };
 

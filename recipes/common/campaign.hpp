@@ -9,14 +9,14 @@
 #include "zkrecipes/recipes/settled_machine.hpp"
 #include "zkrecipes/watchdog.hpp"
 
-// What both elections' campaigns have in common beside their machines.
+// The campaign code that both elections share.
 namespace zkr::recipes {
 
-/// What a call with a deadline of its own gets where the caller names none (call_options::timeout).
+/// The default of call_options::timeout, for calls that always have a deadline.
 inline constexpr duration default_timeout = std::chrono::seconds(15);
 
-/// Runs a campaign's machine. `done` is called once, on the client's inner strand: with the leadership, or with the reason why
-/// there is none. A leadership that comes after the wait's end is given back.
+/// Runs a campaign's machine. `done` is called once, on the client's inner strand, with the leadership or an error. A
+/// leadership that is won after the wait has ended is released.
 void start_campaign(const operations& client, std::unique_ptr<settled_machine> algorithm, handler<leadership> done,
                     call_options wait);
 
@@ -26,7 +26,8 @@ using campaign_starter = std::function<void(handler<leadership>, call_options)>;
 /// Returns the error for a watchdog that an election cannot use.
 [[nodiscard]] std::optional<error> why_unusable(const watchdog& health, const std::string& path);
 
-/// Campaigns whenever `health` is healthy, and withdraws whenever it is not. The resulting leadership ends with the health.
+/// Campaigns whenever `health` is healthy, and withdraws whenever it is not. The resulting leadership ends when the
+/// watchdog becomes unhealthy.
 void campaign_while_healthy(const operations& client, const std::string& path, const watchdog& health,
                             campaign_starter start, handler<leadership> done, call_options wait);
 

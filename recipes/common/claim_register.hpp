@@ -9,17 +9,17 @@
 
 namespace zkr::recipes {
 
-/// Which nodes of one client's sessions have found their campaign or registration.
+/// Records which ephemeral znodes of one client already belong to a campaign or a registration.
 ///
-/// Whoever made a node of a fixed name and lost the reply recognises its work by the session. Two of one client would both
-/// recognise it, and both have it: whoever takes the claim here first has it.
+/// A machine that has lost the reply to its create recognises the znode by the owning session. Two machines of one
+/// client would both recognise it, so the znode belongs to the first one that calls take().
 ///
-/// It also remembers the versions that the lost writes of registrations expect, beyond the end of those registrations.
+/// It also remembers the versions that the lost writes of registrations expect, even after those registrations end.
 ///
-/// @par Threads  safe from several threads.
+/// It is thread-safe.
 class claim_register {
  public:
-  /// @return false where another machine has it.
+  /// Claims a znode. Returns false if another machine has already claimed it.
   [[nodiscard]] bool take(std::int64_t session_id, std::int64_t czxid) {
     const std::lock_guard guard(mutex_);
     return taken_.try_emplace({session_id, czxid}, false).second;
@@ -34,7 +34,7 @@ class claim_register {
     const auto found = taken_.find({session_id, czxid});
     return found != taken_.end() && found->second;
   }
-  /// The node is gone, or its session.
+  /// Releases the claim, because the znode or its session is gone.
   void drop(std::int64_t session_id, std::int64_t czxid) {
     const std::lock_guard guard(mutex_);
     taken_.erase({session_id, czxid});
@@ -55,7 +55,7 @@ class claim_register {
  private:
   std::mutex mutex_;
   std::map<std::pair<std::int64_t, std::int64_t>, bool> taken_;  // true if the znode is being removed
-  std::int64_t session_id_ = 0;                                  // of lost_
+  std::int64_t session_id_ = 0;                                  // the session that sent the writes in lost_
   std::set<std::pair<std::string, std::int32_t>> lost_, lost_before_;
 };
 

@@ -17,7 +17,7 @@ class contention {
 
   /// Returns how long `call` has to wait before its next attempt. That is zero unless the object has just lost a race.
   [[nodiscard]] duration next_pause(const zkr::detail::deadline& call);
-  /// @param began When the attempt has sent its read.
+  /// @param began The time at which the attempt sent its read.
   void note_lost(time_point began);
   void note_won();
 

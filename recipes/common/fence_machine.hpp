@@ -6,7 +6,7 @@
 
 namespace zkr::recipes {
 
-/// Has a majority agree to nothing, once: what this client then reads, and is told, holds all that was committed before.
+/// Sends one write barrier. After it, this client's reads and watch events reflect everything committed before it.
 class fence_machine final : public settled_machine {
  public:
   explicit fence_machine(std::string path) : settled_machine("fence", std::move(path)) {}

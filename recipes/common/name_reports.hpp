@@ -8,15 +8,16 @@
 
 namespace zkr::recipes {
 
-/// The part of a machine that tells the observer of names in its directory that are none of the recipe's: each name once,
-/// for as long as it stays.
+/// Reports the children of a recipe's directory that do not belong to the recipe. Each name is reported once, unless it
+/// disappears and comes back.
 class name_reports {
  public:
-  /// @param names      all that stand there now, sorted.
-  /// @param recipe     for the errors; a literal.
-  /// @param directory  where the names stand.
-  /// @param meaning    what such a name is to the recipe.
-  /// @return           what is to be reported.
+  /// Returns an error for each name that has not been reported yet.
+  ///
+  /// @param names All unexpected names that exist now, sorted.
+  /// @param recipe The recipe's name for the errors. It must be a string literal.
+  /// @param directory The parent of those znodes.
+  /// @param meaning The text of each error.
   [[nodiscard]] std::vector<error> news(std::vector<std::string> names, std::string_view recipe,
                                         const std::string& directory, std::string_view meaning);
 

@@ -28,7 +28,7 @@ void receipted_machine::attempt() {
 }
 
 void receipted_machine::on_committed(settled<committed> results) {
-  // A receipt that a late copy may still write is of no use to the next write.
+  // A receipt cannot be reused while a delayed copy of this transaction may still write it.
   writing_ = !results && results.error().outcome() == outcome::unknown;
   if (writing_ && !results.is(errc::no_node)) {
     const bool is_still_ours = receipt_ && !results.is(errc::connection_loss);
@@ -44,7 +44,7 @@ void receipted_machine::on_committed(settled<committed> results) {
   const auto at = results.error().failed_operation().value_or(0);
   const bool outdated = results.is(errc::bad_version) || results.is(errc::no_node);
   if (at != receipt_at_ || !receipt_ || !outdated || writing_) return on_refused(results.error(), at);
-  receipt_.reset();  // somebody has removed or written it
+  receipt_.reset();  // Another client has deleted or changed it.
   attempt();
 }
 

@@ -11,44 +11,44 @@
 
 namespace zkr::recipes {
 
-/// Where the receipts of a transaction are, and what errors say of it.
+/// Settings for a transaction that writes a receipt (a marker znode).
 struct receipt_settings {
-  /// The recipe, for errors; a literal.
+  /// The recipe's name for errors. It must be a string literal.
   std::string_view recipe;
   std::string path;       ///< For errors.
-  std::string directory;  ///< Of a receipt that has to be made.
-  acl_list acl = {};      ///< Likewise.
+  std::string directory;  ///< The parent of a new receipt.
+  acl_list acl = {};      ///< The ACL of a new receipt.
   /// The transaction raises a version that it checks, so the servers cannot apply it twice even without the receipt.
   bool raises_version = false;
 };
 
-/// One transaction that finds out whether it was applied: a receipt is written along with it. What it writes, and what a
-/// refusal means, is the derived class's. recipes/shared_value/PROTOCOL.md has the table that this class follows.
+/// Commits a transaction together with a receipt, which shows after a lost reply whether it was applied. The derived
+/// class supplies the writes and handles a rejection. recipes/shared_value/PROTOCOL.md has the state table.
 class receipted_machine : public settled_machine {
  protected:
   receipted_machine(receipt_settings at, std::shared_ptr<receipts> box);
 
-  /// What is to be applied, in front of the receipt.
+  /// Returns the operations that precede the receipt in the transaction.
   [[nodiscard]] virtual transaction writes() = 0;
-  /// `results` as commit_once() gives them: the last is the receipt's.
+  /// `results` come from commit_once(). The last one is the receipt's.
   virtual void on_applied(const committed& results) = 0;
-  /// The server has refused it: end the machine, or attempt() again. `at`: which of writes() was refused, or their number:
-  /// the receipt.
+  /// Called if the server rejects the transaction. It must end the machine or call attempt() again. `at` is the index
+  /// of the failed operation in writes(), or their count if the receipt's operation failed.
   virtual void on_refused(const error& why, std::size_t at) = 0;
 
   void attempt();
 
  private:
   void begin() final;
-  void on_cancel() final {}  // the answer says what has become of the receipt
+  void on_cancel() final {}  // Keep waiting: the reply tells the receipt's state.
   void on_end() final;
   void on_committed(settled<committed> results);
 
   const receipt_settings at_;
   const std::shared_ptr<receipts> box_;
-  std::size_t receipt_at_ = 0;      // of the transaction's operations
-  std::optional<receipt> receipt_;  // ours, as it is unless `writing_`
-  std::string fresh_;               // the path of the receipt that the transaction makes, where there is none
+  std::size_t receipt_at_ = 0;      // the receipt's index in the transaction
+  std::optional<receipt> receipt_;  // Its stat is current unless `writing_` is set.
+  std::string fresh_;               // the path of the receipt to create, if there is none yet
   bool writing_ = false;
 };
 

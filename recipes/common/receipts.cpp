@@ -6,7 +6,8 @@ namespace zkr::recipes {
 
 receipts::~receipts() {
   const auto now = client_.session();
-  if (now.state == session_state::lost || now.state == session_state::closed) return;  // they went with the session
+  // The session's end deletes them.
+  if (now.state == session_state::lost || now.state == session_state::closed) return;
   for (const auto& one : idle_) {
     // Late copy: It finds nothing to delete, because the name is unique.
     if (one.stat.ephemeral_owner == now.id && !one.stays) zkr::detail::remove_in_background(client_, one.path);

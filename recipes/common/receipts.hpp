@@ -9,16 +9,16 @@
 
 namespace zkr::recipes {
 
-/// An ephemeral node of ours that is written by the transactions of one write at a time, and by nobody else: its version
-/// says whether the last of them was applied.
+/// A marker znode. It is ephemeral, and only one write at a time uses it, so its version shows whether that write's
+/// last transaction was applied.
 struct receipt {
   std::string path;
   stat_t stat;  ///< After the last write that is known to have been applied.
-  bool stays =
-      false;  ///< It stops a late copy of the transaction that has created it, so it goes only with the session.
+  /// The receipt blocks a delayed copy of the transaction that created it, so it must stay until the session ends.
+  bool stays = false;
 };
 
-/// The receipts of one object between its writes. Removes them in the end.
+/// The pool of one object's idle receipts. The destructor deletes them.
 class receipts {
  public:
   explicit receipts(operations client) : client_(std::move(client)) {}
@@ -26,7 +26,7 @@ class receipts {
   receipts& operator=(const receipts&) = delete;
   ~receipts();
 
-  /// One of this session, if there is one that no write has; those of former sessions are forgotten.
+  /// Returns an idle receipt of this session, if there is one. Forgets the receipts of earlier sessions.
   [[nodiscard]] std::optional<receipt> take(std::int64_t session_id);
   void put_back(receipt one);
 

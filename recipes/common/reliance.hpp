@@ -10,20 +10,21 @@
 
 #include "zkrecipes/node.hpp"
 
-// The question that each recipe's layout answers for the commands that delete, overwrite or copy: who relies on this znode?
-// The layouts do no I/O. client/holder_names.hpp has the part of the answers that needs only a path.
+// Commands that delete, overwrite or copy a znode ask each recipe's layout whether the znode is in use. The layouts do
+// no I/O. client/holder_names.hpp has the checks that need only a path.
 namespace zkr::recipes {
 
 enum class znode_action {
   remove,
   overwrite,
-  copy,   ///< An answer means that the znode must be read at the same moment as the rest of its recipe.
-  merge,  ///< An answer means that the znode must not be written into another state of its recipe.
+  copy,   ///< A match means that the znode must be read at the same moment as the rest of its recipe.
+  merge,  ///< A match means that the znode must not be written into another state of its recipe.
 };
 
 using name_filter = bool (*)(std::string_view name);
 
-/// What the caller reads for a layout. For `copy` and `merge`, the layouts use only `get`, and need no stat.
+/// The reads that the caller performs for a layout. For `copy` and `merge`, the layouts use only `get`, and need no
+/// stat.
 struct znode_facts {
   /// Returns null if the znode does not exist. One that the caller may not read has no data, and its stat is all zero.
   std::function<const node*(const std::string& path)> get;
@@ -42,14 +43,14 @@ struct znode_question {
   /// the locks in it from the holders that have a session.
   std::string_view tree = {};
 
-  /// @param root  `path` or one of its ancestors.
+  /// Whether the command's tree includes `root`, which must be `path` or one of its ancestors.
   [[nodiscard]] bool covers(std::string_view root) const { return !tree.empty() && tree.size() <= root.size(); }
 };
 
 struct reliance {
   std::string root;  ///< The path of the recipe.
-  /// For `remove` and `overwrite`, a sentence without its subject, which is the znode. It says who relies on the znode, and
-  /// names a way out. For `copy` and `merge`, the kind of recipe.
+  /// For `remove` and `overwrite`, a sentence whose omitted subject is the znode. It says what uses the znode, and what
+  /// to do instead. For `copy` and `merge`, the kind of recipe.
   std::string text;
   bool is_task = false;  ///< The znode never changes, and a recreated recipe gives its name to other data.
 };

@@ -7,8 +7,8 @@
 
 namespace zkr::recipes {
 
-/// Reads a versioned_node, has its data changed, and writes it, until no other client was faster. It creates a missing
-/// znode. The result is the znode as it was written, or as it was read if there was no change.
+/// Reads a versioned_node, computes new data, and writes it, retrying whenever another client wrote first. It creates a
+/// missing znode. The result is the znode as it was written, or as it was read if there was no change.
 class update_loop final : public zkr::detail::compound<node> {
  public:
   /// The loop calls these functions on its strand.

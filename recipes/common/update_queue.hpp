@@ -9,13 +9,13 @@
 
 namespace zkr::recipes {
 
-/// The waiting updates of one versioned_node. One update_loop at a time serves them in order, because concurrent ones would
-/// beat each other.
+/// The waiting updates of one versioned_node. One update_loop at a time serves them in order, because concurrent loops
+/// would conflict with each other.
 ///
-/// With versioned_node_settings::merges, each attempt applies all waiting changes and writes only the last result. A call
-/// that times out leaves the loop to the others, and the loop stops when the last of its calls has left.
+/// With versioned_node_settings::merges, each attempt applies all waiting changes and writes only the last result. If a
+/// call times out, the loop continues for the others. It stops when no call is left.
 ///
-/// Everything except add() runs on the strand of the steps.
+/// Everything except add() runs on the strand of `steps_`.
 class update_queue {
  public:
   explicit update_queue(versioned_node& of);

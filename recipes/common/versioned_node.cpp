@@ -68,7 +68,7 @@ result<node> versioned_node::update(change how, update_kind kind, call_options w
                         [&](handler<node> done) { updates_->add(std::move(how), kind, std::move(done), wait); });
 }
 
-// The loop wakes this thread for each change, and at its end. If `how` throws, `resume` takes the loop with it.
+// The loop wakes this thread for each change, and at its end. If `how` throws, destroying `resume` abandons the loop.
 result<node> versioned_node::update_here(change& how, update_kind kind, call_options wait) {
   struct meeting {
     handler<node> wake;

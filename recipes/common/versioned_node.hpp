@@ -14,14 +14,14 @@
 namespace zkr::recipes {
 
 struct versioned_node_settings {
-  /// The recipe, for errors; a literal.
+  /// The recipe's name for errors. It must be a string literal.
   std::string_view recipe;
   std::string path;
-  /// The data of a node that has to be created.
+  /// The data with which a missing znode is created.
   std::string initial = {};
   acl_list acl = {};
   acl_list parent_acl = {};
-  /// Why nothing can be done with these.
+  /// Set if the options are invalid. Every call then fails with this error.
   std::optional<error> refusal = std::nullopt;
   /// Whether waiting updates share one write. Their functions then run on a thread of the library, and the results pair a
   /// stat with data that was never stored. Neither may reach the application.
@@ -36,7 +36,7 @@ enum class update_kind : std::uint8_t {
 
 class update_queue;
 
-/// A node whose data are changed by compare-and-set: what shared_value and counter are made of.
+/// A znode whose data is changed by compare-and-set. shared_value and counter are built on it.
 class versioned_node : public std::enable_shared_from_this<versioned_node> {
  public:
   versioned_node(operations client, versioned_node_settings settings);
@@ -44,14 +44,14 @@ class versioned_node : public std::enable_shared_from_this<versioned_node> {
   versioned_node& operator=(const versioned_node&) = delete;
   ~versioned_node();
 
-  /// The next data; nothing: leave them as they are; an error: end with it.
+  /// The new data, std::nullopt to leave the data unchanged, or an error that ends the update.
   using next_data = result<std::optional<std::string>>;
   using change = unique_function<next_data(const node& seen)>;
 
-  /// Reads (creates), changes, writes, until nobody else was faster. Unless updates are merged, `how` runs on the
-  /// calling thread, where it may block or throw.
+  /// Reads or creates the znode, applies `how`, and writes the result, retrying after a conflict. Unless updates are
+  /// merged, `how` runs on the calling thread, where it may block or throw.
   result<node> update(change how, update_kind kind, call_options wait);
-  /// Unless updates are merged, `how` runs where handlers do. It never runs after `done`.
+  /// Unless updates are merged, `how` runs on the handlers' executor. It never runs after `done`.
   void async_update(change how, update_kind kind, handler<node> done, call_options wait);
 
   result<std::optional<stat_t>> try_write(std::string data, const stat_t& seen, call_options wait);

@@ -26,7 +26,7 @@ void write_machine::on_applied(const committed& results) {
   progress_->written = results[value_at_].stat;
   if (progress_->written == stat_t{}) {  // the reply was lost
     const auto& receipt = results.back().stat;
-    // Others may have written since. This is what the value's own metadata were after our transaction.
+    // Others may have written since, so reconstruct the stat that the value had after our transaction.
     progress_->written = settings_.seen;
     progress_->written.version = version_after(settings_.seen.version);
     progress_->written.mzxid = receipt.mzxid;

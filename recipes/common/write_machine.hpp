@@ -8,18 +8,17 @@
 
 namespace zkr::recipes {
 
-/// What is written where, and over what.
 struct write_settings {
-  /// The recipe, for errors; a literal.
+  /// The recipe's name for errors. It must be a string literal.
   std::string_view recipe;
   std::string path;
   std::string data;
   stat_t seen;        ///< The write is applied only if the node still has this version.
-  acl_list acl = {};  ///< Of a receipt that has to be made.
+  acl_list acl = {};  ///< The ACL of a new receipt.
 };
 
 struct write_progress {
-  stat_t written;  ///< Of the node after the write, once it was applied.
+  stat_t written;  ///< The znode's stat after the write. It is set once the write is applied.
 };
 
 /// One conditional write that finds out whether it was applied. Its receipts are children of the node.
@@ -27,7 +26,7 @@ class write_machine final : public receipted_machine {
  public:
   /// The write was applied: see write_progress::written.
   static constexpr int emit_written = 1;
-  /// Somebody else has written since `seen`; nothing was applied.
+  /// Another client has written since `seen`, so nothing was applied.
   static constexpr int emit_beaten = 2;
 
   write_machine(write_settings settings, std::shared_ptr<receipts> box, std::shared_ptr<write_progress> progress);
@@ -40,7 +39,7 @@ class write_machine final : public receipted_machine {
   const write_settings settings_;
   const std::shared_ptr<write_progress> progress_;
   std::size_t value_operations_ = 0;  // how many operations of the transaction write or check the value
-  std::size_t value_at_ = 0;          // the one whose result has its metadata
+  std::size_t value_at_ = 0;          // the index of the operation whose result has the value's stat
 };
 
 }  // namespace zkr::recipes

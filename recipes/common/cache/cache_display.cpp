@@ -12,14 +12,14 @@ bool have_same_problem(const tree_snapshot& left, const tree_snapshot& right) no
 void cache_display::see(const stat_t& stat) noexcept { seen_ = std::max({seen_, stat.czxid, stat.mzxid, stat.pzxid}); }
 
 void cache_display::change(const std::optional<stat_t>& before, const stat_t& now) noexcept {
-  // All changes up to as_of were known. One that was not, and is older, tells that the servers have lost history since.
+  // The cache had every change up to as_of. An unknown change with an older zxid means that the servers lost history.
   const bool other_node = !before || before->czxid != now.czxid;
   const bool known = !other_node && before->mzxid == now.mzxid;
   const auto changed = other_node ? now.czxid : now.mzxid;
   if (complete_ && !known && changed <= view_->shown.as_of) view_->shown.as_of = 0;
 }
 
-/// @return whether what is known is to be shown.
+/// Returns whether the cached tree should be published now.
 bool cache_display::settle(const std::optional<read_waves::progress>& reached, bool all_is_known) noexcept {
   if (reached) {
     view_->reached = *reached;

@@ -11,24 +11,25 @@
 
 namespace zkr::recipes {
 
-/// What a cache knows: written by its machine, looked at by its glue, both on the client's inner strand.
+/// A cache's state. The machine writes it and cache_hub reads it, both on the client's inner strand.
 struct cache_view {
   tree_snapshot shown;
-  /// Everything that was noticed has been read: all that the session's server has told so far is in `shown`.
+  /// The cache has caught up: `shown` includes every change that the server has reported so far.
   bool settled = false;
   read_waves::number open_wave = 0;  ///< No event so far belongs to a later wave.
-  read_waves::progress reached;      ///< What `shown` has. Unlike `as_of`, its zxid is one of this session.
+  /// The progress that `shown` reflects. Unlike `as_of`, its zxid always comes from this session.
+  read_waves::progress reached;
 };
 
 /// Whether two snapshots have no problem, or the same problem with the same znode.
 [[nodiscard]] bool have_same_problem(const tree_snapshot& left, const tree_snapshot& right) noexcept;
 
-/// What a cache's machine shows of the tree that it knows, when, and up to which transaction; see PROTOCOL.md.
+/// Decides when a cache publishes its tree, and up to which zxid that snapshot is complete. See PROTOCOL.md.
 class cache_display {
  public:
-  /// The view has changed. Its number: as_of.
+  /// Emitted when the view has changed. The action's number is `as_of`.
   static constexpr int emit_changed = 1;
-  /// What a change may wait for others, in replies, before it is shown.
+  /// After this many replies, changes are published even if the current wave has not ended.
   static constexpr std::size_t most_unshown_replies = 64;
 
   cache_display(std::shared_ptr<cache_view> view, std::string path) : view_(std::move(view)) {
@@ -37,19 +38,19 @@ class cache_display {
 
   void session_began() noexcept { seen_ = view_->reached.zxid = 0; }
   [[nodiscard]] std::int64_t seen() const noexcept { return seen_; }
-  /// The connection is lost, or the session: what is shown is history.
+  /// Marks the view as stale, because the connection or the session is lost.
   void suspend() noexcept { fresh_ = false; }
   void replied() noexcept { ++unshown_replies_; }
-  /// A node is left out.
+  /// Records that a znode is missing from the view.
   void leave_out() noexcept { complete_ = false; }
-  /// A transaction that the server has shown.
+  /// Records the highest zxid in a reply's stat.
   void see(const stat_t& stat) noexcept;
-  /// A node is about to be known as it is now. `before`: unset where there was none.
+  /// Call it before storing a znode's new state. `before` is unset if the znode was unknown.
   void change(const std::optional<stat_t>& before, const stat_t& now) noexcept;
 
-  /// @param follows  the watches are set, on the current connection.
-  /// @param refused  why something is left out, or nullptr.
-  /// @param root     gives the tree as it is known.
+  /// @param follows Whether the watches are set on the current connection.
+  /// @param refused The reason why a znode is left out, or nullptr.
+  /// @param root Returns the cached tree.
   template <typename Root>
   void show(bool follows, read_waves& waves, const error* refused, Root root, actions& out) {
     const auto before = view_->shown;
@@ -65,7 +66,7 @@ class cache_display {
   }
   /// The machine cannot follow the tree. The view keeps the last one, with this problem, until another is loaded completely.
   void unload(error why, actions& out);
-  /// The view stays as it is: the last that was known.
+  /// Finishes the machine. The view keeps its last tree.
   void end(std::optional<error> why, actions& out);
 
  private:
@@ -73,11 +74,11 @@ class cache_display {
   void tell(const tree_snapshot& before, bool newly_settled, actions& out);
 
   const std::shared_ptr<cache_view> view_;
-  std::int64_t seen_ = 0;  // the latest transaction that this session has shown
+  std::int64_t seen_ = 0;  // the highest zxid seen in this session
   std::size_t unshown_replies_ = 0;
   bool fresh_ = false;
   bool ever_fresh_ = false;
-  bool complete_ = false;  // `as_of` is of a view that left nothing out
+  bool complete_ = false;  // `as_of` belongs to a view that left out no znode
 };
 
 }  // namespace zkr::recipes

@@ -64,8 +64,8 @@ void cache_hub::catch_up(std::int64_t zxid, waits_for what, handler<void> done, 
   }
   if (has_it) return done({});
   if (!wait.timeout) wait.timeout = default_timeout;
-  // All notices of what was committed before the fence come before its answer, in the same session; so the machine shows all
-  // of that when the wave that is open then is complete.
+  // The watch events for everything committed before the write barrier arrive before its reply, in the same session. So
+  // the snapshot has all those changes once the wave that is open at that point is complete.
   limit(client_, settings_.recipe, std::move(done), wait,
         [self = shared_from_this(), what, wait](handler<void> answer) {
           auto fenced = [self, what, answer = std::move(answer)](result<void> how) mutable {
@@ -86,7 +86,7 @@ std::shared_ptr<const tree_snapshot> cache_hub::snapshot() const {
 }
 
 void cache_hub::stop() noexcept {
-  if (client_.session().state == session_state::closed) return;  // over already, or a forked child's copy
+  if (client_.session().state == session_state::closed) return;  // already closed, or a copy in a forked child
   const std::scoped_lock lock(mutex_);
   if (std::exchange(stopped_, true)) return;
   if (const auto runs = driver_.lock()) runs->post(cancel{errc::closed});
@@ -168,7 +168,7 @@ void cache_hub::on_emit(const emit_action& what) {
   if (!ended_) ended_ = what.problem;
 }
 
-/// The driver refuses a session that was resumed.
+/// Called if the driver rejects a resumed session.
 void cache_hub::on_wait_ended(const error& why) {
   const std::scoped_lock lock(mutex_);
   ended_ = why;
@@ -177,7 +177,7 @@ void cache_hub::on_wait_ended(const error& why) {
 void cache_hub::on_finish() {
   {
     const std::scoped_lock lock(mutex_);
-    // What was read once stays the answer: the machine may be done before the thread that began it asks.
+    // A one-time read keeps its result, because the machine may finish before the thread that started it waits.
     if (!ended_ && settings_.watch == cache_watch::nothing && has_loaded(*current())) return;
     if (!ended_) ended_.emplace(errc::closed, settings_.recipe, settings_.path);
     view_->shown.problem = ended_;
@@ -187,7 +187,7 @@ void cache_hub::on_finish() {
 
 namespace {
 
-/// Where handlers run, or nowhere: one that is empty is as good.
+/// Wraps `done` so that it runs on the user's executor. An empty handler is allowed.
 handler<void> for_user(const cache_hub& hub, handler<void> done) {
   if (!done) return [](const result<void>&) {};
   return on_handlers(hub.client(), std::move(done));

@@ -13,25 +13,25 @@
 
 namespace zkr::recipes {
 
-/// The glue around a cache's machine: hands out what the machine shows, and wakes who waits for it.
+/// Runs a cache's machine, publishes its snapshots, and completes the calls that wait for them.
 class cache_hub final : public driver::listener, public std::enable_shared_from_this<cache_hub> {
  public:
   using snapshot_handler = unique_function<void(const tree_snapshot&)>;
 
-  /// @param invalid  what is wrong with the options, for start() to say.
+  /// @param invalid An error in the options, which start() returns.
   cache_hub(operations client, cache_settings settings, std::optional<error> invalid = std::nullopt);
 
-  /// Follows the tree from now on.
+  /// Starts following the tree.
   void begin();
-  /// The same, and waits until it is fresh, where the options are right.
+  /// Validates the options, calls begin(), and waits until the cache is fresh.
   void start(handler<void> done, call_options wait);
-  /// @param done  on the thread on which it happens.
+  /// `done` runs on the thread that completes the wait, not on the user's executor.
   void when_fresh(handler<void> done) { await(waits_for::fresh, std::move(done)); }
-  /// @param done  on the thread on which it happens.
+  /// `done` runs on the thread that completes the wait, not on the user's executor.
   void wait_for(std::int64_t zxid, handler<void> done, call_options wait);
   /// Like wait_for(), for everything that is committed. It also finds the changes that no event has reported.
   void refresh(handler<void> done, call_options wait);
-  /// Ends the cache; waits for nothing.
+  /// Stops the cache without blocking.
   void stop() noexcept;
   [[nodiscard]] subscription observe(snapshot_handler handler) {
     return current_.subscribe(client_, std::move(handler));
@@ -50,19 +50,19 @@ class cache_hub final : public driver::listener, public std::enable_shared_from_
  private:
   enum class waits_for {
     fresh,
-    settled,   ///< Asked on the client's inner strand only.
+    settled,   ///< Used only on the client's inner strand.
     compared,  ///< Likewise. It turns into `settled` when the machine begins a comparison.
   };
   struct waiting {
     waits_for what;
-    read_waves::number wave;  ///< Which one has to be complete, for `settled`.
+    read_waves::number wave;  ///< For `settled`: the wave that must be complete.
     handler<void> done;
   };
 
   void catch_up(std::int64_t zxid, waits_for what, handler<void> done, call_options wait);
   void await(waits_for what, handler<void> done);
   void on_comparing();
-  /// What a wait comes to by now; unset: go on waiting.
+  /// Returns the wait's result, if it has one yet.
   [[nodiscard]] std::optional<result<void>> verdict(waits_for what, read_waves::number wave) const;
   void publish();
 
@@ -102,7 +102,7 @@ struct cache_handle {
   return unless_moved_from(own, empty)->hub;
 }
 
-/// The blocking and asynchronous forms of what a cache waits for, the same for all caches.
+/// The blocking and asynchronous forms of the waits that all caches share.
 result<void> start_cache(const std::shared_ptr<cache_hub>& hub, call_options wait);
 void async_start_cache(const std::shared_ptr<cache_hub>& hub, handler<void> done, call_options wait);
 result<void> wait_for_cache(const std::shared_ptr<cache_hub>& hub, std::int64_t zxid, call_options wait);

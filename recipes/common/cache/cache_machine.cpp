@@ -11,7 +11,7 @@ namespace {
 
 bool same_data(const stat_t& a, const stat_t& b) noexcept { return a.czxid == b.czxid && a.mzxid == b.mzxid; }
 
-/// Takes off a watch that has fired. @return whether it waited.
+/// Removes a watch that has fired from `watches`. Returns whether it was pending.
 bool take_off(std::unordered_map<std::string, tag>& watches, const watch_fired& fired) {
   const auto found = watches.find(fired.path);
   if (found == watches.end() || found->second != fired.tag) return false;
@@ -103,7 +103,7 @@ void cache_machine::end_session() {
   of_children_.clear();
 }
 
-/// A new session may be with a server that lags behind what the last one has shown.
+/// Sends a write barrier, because the new session's server may lag behind what the previous session saw.
 void cache_machine::fence(actions& out) {
   stage_ = stage::fencing;
   out.emplace_back(request{fence_ = ++last_tag_, recipes::fence{settings_.path}});
@@ -119,8 +119,8 @@ void cache_machine::on_fence(const reply& answer, actions& out) {
   }
 }
 
-/// From here on changes are told. What was missed is found by comparing everything behind that: a watch for a whole tree is
-/// of one connection.
+/// Sets the watch and then compares the whole tree, to find missed changes. A recursive watch lasts for only one
+/// connection.
 void cache_machine::follow(actions& out) {
   watch_stands_ = watch_by_ != cache_watch::whole_tree;
   if (!watch_stands_) {
@@ -162,7 +162,7 @@ void cache_machine::on_watching(const reply& answer, actions& out) {
 
 // ---- requests -------------------------------------------------------------------------------------------------------
 
-/// Whether a node's children are asked for together with it: they are sure to be wanted.
+/// Whether to list a znode's children together with its read, because the listing is certain to be needed.
 bool cache_machine::listed_with(const std::string& path) const {
   return depth_of(path) < settings_.max_depth && (is_root(path) || watch_by_ == cache_watch::one_shots);
 }
@@ -188,10 +188,10 @@ void cache_machine::keep_member_watch() {
   want(kind::list, root, reach::children);
 }
 
-/// Asks for a node and for all below it.
+/// Queues the requests that compare a znode and its descendants with the server.
 void cache_machine::compare(const std::string& path) {
   const bool lists = listed_with(path);
-  // Where a watch tells of its data, a list tells by its metadata what was missed.
+  // If a watch covers the znode's data, a listing is enough, because its stat reveals a missed change.
   const bool list_is_enough =
       (settings_.members && is_root(path)) || (of_nodes_.contains(path) && known_.find(path) != nullptr);
   if (!lists || !list_is_enough) want(kind::read, path, reach::everything);
@@ -223,7 +223,7 @@ void cache_machine::confirm_deletion(std::string path, int earlier) {
   enqueue({.path = std::move(path), .confirmations = earlier + 1});
 }
 
-/// The watch on which a request has counted fired meanwhile. The retry sets its own, or that could happen for ever.
+/// The watch that the request relied on has fired meanwhile. The retry sets its own, or this could repeat forever.
 void cache_machine::retry(const question& asked) {
   waves_.retried(cause_);
   const auto queued = wanted_.size();
@@ -231,8 +231,9 @@ void cache_machine::retry(const question& asked) {
   if (wanted_.size() != queued) wanted_.back().watch = true;
 }
 
-/// The driver sends about four times as many reads of siblings as it has sizes of, and then waits. Other directories use those
-/// waits. `siblings` is the number of reads at the back of the queue.
+/// The driver sends about four times as many reads of siblings as it knows sizes for, and then waits for the replies.
+/// This fills those waits with reads from other directories. `siblings` is the number of reads at the back of the
+/// queue.
 void cache_machine::take_turns(std::size_t siblings) {
   for (std::size_t sent = 4; sent < siblings; sent *= 4) {
     wanted_[wanted_.size() - siblings + sent - 1].postpones = static_cast<std::uint32_t>(siblings - sent);
@@ -488,7 +489,7 @@ void cache_machine::on_watch(const watch_fired& fired) {
       break;
     default: want(kind::read, fired.path);
   }
-  // Its parent's metadata tells of its children.
+  // The parent's stat has changed too, because it counts the children.
   if (of_tree && fired.type != watch_event_type::data_changed && !is_root(fired.path)) {
     want(kind::read, std::string(parent_path(fired.path)));
   }
@@ -519,7 +520,7 @@ void cache_machine::on_round(actions& out) {
   for (auto& path : some) want(kind::exists, std::move(path));
 }
 
-// ---- what is known --------------------------------------------------------------------------------------------------
+// ---- the cached tree ------------------------------------------------------------------------------------------------
 
 std::size_t cache_machine::depth_of(std::string_view path) const {
   if (is_root(path)) return 0;
@@ -527,7 +528,7 @@ std::size_t cache_machine::depth_of(std::string_view path) const {
   return static_cast<std::size_t>(std::count(path.begin(), path.end(), '/'));
 }
 
-/// @return false where it has no place: its parent went, or cannot be read.
+/// Stores a znode. Returns false if its parent is not cached, because the parent is deleted or unreadable.
 bool cache_machine::take(const std::string& path, node now) {
   display_.see(now.stat);
   const auto* const before = known_.find(path);
@@ -540,7 +541,7 @@ bool cache_machine::take(const std::string& path, node now) {
   return true;
 }
 
-/// What is there no more, with all below it.
+/// Removes a znode and its descendants.
 void cache_machine::forget(const std::string& path) {
   std::erase_if(refused_, [&](const auto& one) {
     const std::string_view other = one.first;
@@ -549,7 +550,7 @@ void cache_machine::forget(const std::string& path) {
   known_.remove(path);
 }
 
-// ---- what is shown --------------------------------------------------------------------------------------------------
+// ---- snapshots ------------------------------------------------------------------------------------------------------
 
 void cache_machine::show(actions& out) {
   const bool follows = stage_ == stage::following && connected_ && watch_stands_;

@@ -18,27 +18,27 @@ namespace zkr::recipes {
 
 /// How a cache learns of changes.
 enum class cache_watch : std::uint8_t {
-  nothing,     ///< It does not: it ends as soon as all was read.
-  one_shots,   ///< By a watch for each node, and one for its children.
-  whole_tree,  ///< By one watch that stays (ZooKeeper 3.6), for all below the root; where there is none, by one-shots.
+  nothing,    ///< No watches. The cache stops once it has read everything.
+  one_shots,  ///< A one-shot data watch and a one-shot child watch on each znode.
+  /// One persistent recursive watch (ZooKeeper 3.6). Falls back to one-shot watches if the server lacks it.
+  whole_tree,
 };
 
-/// What a cache follows.
 struct cache_settings {
   std::string_view recipe;  ///< For errors.
   std::string path;
   std::size_t max_depth = 0;
-  std::vector<std::string> exclude = {};  ///< Not with `whole_tree`.
+  std::vector<std::string> exclude = {};  ///< Cannot be combined with `whole_tree`.
   std::size_t max_nodes = 1;
   std::size_t max_in_flight = 1;
   cache_watch watch = cache_watch::one_shots;
-  /// It is about who is there: a node that may not be read is shown without data. The root's own data are not read, and
-  /// where it cannot be listed it stays as it was.
+  /// The cache lists a group's members. An unreadable member appears without data. The root's data is not read, and if
+  /// the root cannot be listed, the cache keeps its previous members.
   bool members = false;
 };
 
-/// Follows a tree; the table is in PROTOCOL.md. Changes nothing on the server. No settled_machine: its watch ends with the
-/// connection, and it has to know of each loss.
+/// Follows a tree without writing to the server. PROTOCOL.md has the state table. It is not a settled_machine, because
+/// its watch ends with the connection, so it must see every disconnect.
 class cache_machine final : public machine {
  public:
   static constexpr int emit_changed = cache_display::emit_changed;
@@ -47,8 +47,8 @@ class cache_machine final : public machine {
   /// The message that asks the machine to compare every znode with the server.
   struct compare_all {};
   static constexpr std::size_t most_unshown_replies = cache_display::most_unshown_replies;
-  /// How often refused nodes are asked for again, and, by one watch, some others looked at: nothing tells when an ACL
-  /// changes, or of a change while a node could not be read.
+  /// The interval at which unreadable znodes are retried and, with a recursive watch, a sample of the others is
+  /// checked. No event reports an ACL change, or a change to a znode while it was unreadable.
   static constexpr duration round = std::chrono::seconds(10);
   static constexpr std::size_t most_looks = 32;   ///< A round,
   static constexpr std::size_t least_rounds = 8;  ///< and so many for all nodes, at least.
@@ -71,7 +71,7 @@ class cache_machine final : public machine {
     read,
     list,
     exists,
-    bare,  ///< As exists, of a node that may not be read.
+    bare,  ///< Like `exists`, for an unreadable znode.
   };
   /// How much of a node is to be compared with the server.
   enum class reach : std::uint8_t { itself, children, everything };
@@ -79,12 +79,12 @@ class cache_machine final : public machine {
     kind what = kind::read;
     std::string path;
     reach how = reach::itself;
-    bool watch = false;       ///< Leaves a one-shot watch, for none waits there.
+    bool watch = false;       ///< The request sets a one-shot watch, because none is pending on the znode.
     bool ends_batch = false;  ///< It is the last request of its step.
     bool may_add = false;     ///< It may bring a znode that the cache does not know yet.
     int confirmations = 0;    ///< How many reads, including this one, have followed a sign that the znode was deleted.
     std::uint32_t postpones =
-        0;  ///< When it is sent, so many of the following questions move to the back of the queue.
+        0;  ///< When this request is sent, this many of the following ones move to the back of the queue.
     read_waves::number wave = 0;
   };
 
@@ -136,7 +136,7 @@ class cache_machine final : public machine {
   [[nodiscard]] bool shows_lost_watch(const question& asked, const reply& answer) const;
 
   const cache_settings settings_;
-  cache_watch watch_by_;  ///< One-shots, too, where there is nothing else.
+  cache_watch watch_by_;  ///< Becomes `one_shots` if the recursive watch is unavailable.
   cache_display display_;
   tag last_tag_ = 0;
   stage stage_ = stage::idle;
@@ -145,15 +145,15 @@ class cache_machine final : public machine {
   tag round_ = 0;
   tag latest_read_ = 0;  ///< The highest tag of a read that has its reply.
 
-  tag watch_ = 0;  ///< For the whole tree.
+  tag watch_ = 0;  ///< The recursive watch.
   bool watch_stands_ = false;
-  /// One-shot watches that wait: where, and which request has left them.
+  /// The pending one-shot watches: for each path, the tag of the request that set the watch.
   std::unordered_map<std::string, tag> of_nodes_;
   std::unordered_map<std::string, tag> of_children_;
 
   known_tree known_;
   std::deque<question> wanted_;
-  /// Of those: nodes to be read because something has told of them, with the wave of that read.
+  /// The znodes for which `wanted_` holds a read of that znode alone, with the wave of that read.
   std::unordered_map<std::string, read_waves::number> told_;
   read_waves waves_;
   read_waves::number cause_ = 0;  ///< The wave of the event or reply that is being handled.
@@ -169,7 +169,7 @@ class cache_machine final : public machine {
   std::unordered_map<tag, question> asked_;
   size_estimate sizes_;
   std::map<std::string, error> refused_;
-  std::string looked_at_;  ///< The last.
+  std::string looked_at_;  ///< The last path in the previous round's sample.
 };
 
 }  // namespace zkr::recipes

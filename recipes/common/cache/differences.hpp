@@ -7,10 +7,12 @@
 
 namespace zkr::recipes {
 
-/// Calls `report(what, one)` for each difference of two lists that are in the order of their ids: `left` with who was,
-/// everything else with who is.
+/// Compares two lists that are sorted by ID, and calls `report(type, element)` for each difference. The element comes
+/// from `before` for `left`, and from `now` for all other types.
 ///
-/// @param id    what tells them apart; `life`: what differs between two of one id; `content`: what they may change.
+/// @param id Returns an element's ID.
+/// @param life Returns a value that differs between two incarnations of one ID.
+/// @param content Returns the part that one incarnation can update.
 template <typename T, typename Id, typename Life, typename Content, typename Report>
 void for_each_difference(const std::vector<T>& before, const std::vector<T>& now, Id id, Life life, Content content,
                          Report report) {

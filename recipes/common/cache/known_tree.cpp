@@ -22,7 +22,7 @@ std::size_t count(const cached_node& tree) {
   return all;
 }
 
-/// @param behind  where below `at` it begins; nullptr: with `at` itself.
+/// @param behind The path, relative to `at`, after which to start. If it is nullptr, `at` itself comes first.
 void collect(const cached_node& at, const std::string& path, const std::string_view* behind, std::size_t most,
              std::vector<std::string>& into) {
   if (into.size() == most || !at.node) return;
@@ -62,16 +62,16 @@ std::shared_ptr<const cached_node> known_tree::share() {
   return tree_.root;
 }
 
-/// @return a node that nobody else has seen yet, in the place of one that may have been.
+/// Returns the node for modification. Replaces it with a copy first if a snapshot may share it.
 cached_node& known_tree::own(std::shared_ptr<const cached_node>& place) {
   if (own_ && !own_->contains(place.get())) {
     place = std::make_shared<cached_node>(*place);
     own_->insert(place.get());
   }
-  return const_cast<cached_node&>(*place);  // made here or by put(), as one that is not const
+  return const_cast<cached_node&>(*place);  // Every node is created non-const in this file.
 }
 
-/// @param path  of a node that is known.
+/// `path` must be a known znode.
 cached_node& known_tree::edit(std::string_view path) {
   auto* at = &own(tree_.root);
   auto rest = path.substr(tree_.path == "/" ? 0 : tree_.path.size());

@@ -12,7 +12,7 @@ namespace zkr::recipes {
 /// Returns true if the server has rejected the read of this member's data, as known_tree::put() has recorded it.
 [[nodiscard]] bool is_unreadable(const cached_node& member) noexcept;
 
-/// A tree as far as it is known. Its nodes are those that are shown: what was given away is copied before it changes.
+/// The cached tree. It shares its nodes with published snapshots, and copies a shared node before changing it.
 class known_tree {
  public:
   explicit known_tree(std::string path) { tree_.path = std::move(path); }
@@ -22,16 +22,16 @@ class known_tree {
     return found != nullptr && found->node ? found : nullptr;
   }
   [[nodiscard]] std::size_t size() const noexcept { return size_; }
-  /// Paths of nodes in their order, `most` at most: the next behind `behind`, which may be gone.
+  /// Returns up to `most` paths in tree order, starting after `behind`. That znode need not exist any more.
   [[nodiscard]] std::vector<std::string> some(std::string_view behind, std::size_t most) const;
-  /// All of it, as it is now.
+  /// Returns an immutable snapshot of the tree.
   [[nodiscard]] std::shared_ptr<const cached_node> share();
 
-  /// A node as it is now. It keeps its children, unless it is another one than before. Its parent is known.
+  /// Stores a znode, whose parent must be known. It keeps its children unless it was recreated.
   void put(const std::string& path, node now, bool is_readable = true);
-  /// With all below it.
+  /// Removes a znode and its descendants.
   void remove(std::string_view path);
-  /// Removes all others, and makes room for those that are not known yet.
+  /// Removes the children that are not in `sorted_names`, and reserves space for the new ones.
   void keep_children(std::string_view path, const std::vector<std::string>& sorted_names);
 
  private:
@@ -43,7 +43,7 @@ class known_tree {
   /// The znodes whose children may include placeholders without a `node`. Reads arrive in any order, and filling a placeholder does
   /// not move its siblings. share() removes the placeholders.
   std::vector<std::string> with_placeholders_;
-  /// Nodes that nobody else has seen. Unset: nobody has seen any.
+  /// The nodes that no snapshot shares. Unset until the first snapshot is taken.
   std::optional<std::unordered_set<const cached_node*>> own_;
 };
 

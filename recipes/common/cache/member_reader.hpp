@@ -51,7 +51,7 @@ class member_reader {
 
  private:
   struct known {
-    member from;  ///< With its text: servers that have lost everything come by the same zxids again.
+    member from;  ///< Includes the data, because servers that have lost their data reuse zxids.
     std::optional<Record> record;
   };
   struct parsed_nodes {

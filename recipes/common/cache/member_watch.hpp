@@ -9,16 +9,17 @@
 
 namespace zkr::recipes {
 
-/// A cache of a directory's children.
+/// Returns the settings for a cache of a directory's children.
 [[nodiscard]] cache_settings members_in(std::string directory, cache_watch watch);
 /// Which children a list has.
 enum class children_are : std::uint8_t {
   members,  ///< Running processes, whose data may be hidden. Persistent children are left out.
   records   ///< Data, which may be persistent. Unreadable children are left out.
 };
-/// What such a cache shows.
+/// Converts a snapshot of such a cache to a list.
 [[nodiscard]] member_list members_of(const tree_snapshot& shown, children_are are = children_are::members);
-/// Like members_of(), for a view. Programs discard a list that has a problem, so an unreadable member is one only if no member is readable.
+/// Like members_of(), for a view. Programs discard a list that has a problem, so an unreadable member counts as a
+/// problem only if no member is readable.
 [[nodiscard]] member_list view_of(const tree_snapshot& shown, children_are are);
 
 /// Reads a directory's members once. `done` runs on the client's inner strand, or within this call.
@@ -37,24 +38,24 @@ void report_unreadable(const operations& client, const member_list& all);
 [[nodiscard]] std::optional<error> nothing_parsed(const member_list& all, std::size_t parsed, std::string_view recipe,
                                                   const std::string& directory, std::string_view what);
 
-/// What has changed from one list to the next. Both in the order of their ids.
+/// Returns the changes between two lists. Both must be sorted by ID.
 [[nodiscard]] std::vector<member_event> differences(const std::vector<member>& before, const std::vector<member>& now);
 
-/// Follows the members in a directory for as long as it lives.
+/// Follows the members in a directory until it is destroyed.
 class member_watch {
  public:
-  /// @param handler  may be empty. Differences are taken when they are told: so those that wait merge, and a slow handler
-  ///                 costs no memory.
+  /// @param handler May be empty. Differences are computed just before each call, so pending changes are coalesced and
+  /// a slow handler costs no memory.
   member_watch(const operations& client, std::string directory, unique_function<void(const member_change&)> handler,
                children_are are = children_are::members);
   member_watch(const member_watch&) = delete;
   member_watch& operator=(const member_watch&) = delete;
   ~member_watch();
 
-  /// The members are those of this: another object as soon as they may have changed.
+  /// Returns the snapshot behind members(). The pointer changes whenever the members may have changed.
   [[nodiscard]] std::shared_ptr<const tree_snapshot> now() const { return cache_->current(); }
   [[nodiscard]] member_list members() const { return view_of(*now(), children_); }
-  /// Calls `done` as soon as the list is fresh, or cannot be read: on the thread where that happens.
+  /// Calls `done` once the list is fresh or proves unreadable, on the thread that finds this out.
   void when_read(handler<void> done) const { cache_->when_fresh(std::move(done)); }
 
  private:

@@ -42,7 +42,7 @@ class read_waves {
     is_closed_ = true;
     --of(in).requests;
   }
-  /// A retry can fall behind the next wave, and then leaves to it the znodes that it has discovered.
+  /// A retry can fall behind the next wave. That wave then has to read the znodes that the retry discovers.
   void retried(number in) noexcept { of(in).has_retries = true; }
 
   /// Moves on if the current wave has ended, and returns what is complete then.

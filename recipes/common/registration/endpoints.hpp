@@ -15,7 +15,7 @@ namespace zkr::recipes {
 
 /// Describes the first endpoint that no client can connect to, as in "the port 0". Returns "" if there is none.
 [[nodiscard]] std::string unusable_endpoint(const broker_info& of);
-/// The same, but one usable port is enough.
+/// Like the overload above, but one usable port is enough.
 [[nodiscard]] std::string unusable_endpoint(const service_instance& of);
 
 /// Passes a result of unusable_endpoint() to the client's observer, unless it is empty.

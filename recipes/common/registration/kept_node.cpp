@@ -8,7 +8,7 @@
 namespace zkr::recipes {
 namespace {
 
-/// Sessions of which a node of ours may be left: those before the latest have long run out.
+/// How many sessions `sessions_` remembers. Older ones have long expired.
 constexpr std::size_t most_sessions = 8;
 
 }  // namespace
@@ -86,7 +86,7 @@ void kept_node::on_created(const reply_value& answer, std::int64_t session) {
   const auto& counted = std::get<committed>(answer).at(written_at_).stat;
   ++*generation_;
   generation_version_ = counted.version;
-  stat_t own;  // all of a transaction has one zxid
+  stat_t own;  // All operations of a transaction share one zxid.
   own.czxid = counted.mzxid;
   own.ephemeral_owner = session;
   claim(own, session);

@@ -12,13 +12,13 @@
 
 namespace zkr::recipes {
 
-/// What is to be there, and how.
+/// Describes the znode that a registration maintains.
 struct registration_settings {
-  /// The recipe, for errors; a literal.
+  /// The recipe's name for errors. It must be a string literal.
   std::string_view recipe;
   std::string path;
   std::string data = {};
-  /// Instead of `data`, where they depend on the session: is called when there is one.
+  /// Replaces `data` if the data depends on the session. It is called once a session exists.
   std::function<std::string()> data_in_session = {};
   /// Checks the data of each set_data(), and adds the recipe's own fields. It must be thread-safe.
   std::function<std::string(std::string)> complete_data = {};
@@ -33,8 +33,8 @@ struct registration_settings {
   std::function<void()> on_leave = {};
 };
 
-/// What a registration knows of its node: whether a node is its own, and by which write it is made, changed or removed
-/// without touching another's. Sends nothing.
+/// Tracks a registration's znode. It decides whether a znode belongs to the registration, and builds the writes that
+/// create, change or delete it without affecting another owner's znode. It sends no requests.
 class kept_node {
  public:
   kept_node(const registration_settings& settings, std::shared_ptr<claim_register> claims)
@@ -46,39 +46,39 @@ class kept_node {
   [[nodiscard]] bool guarded() const { return !settings_.generation_path.empty(); }
   [[nodiscard]] bool persistent() const { return settings_.mode == create_mode::persistent; }
 
-  /// Takes a node for ours, at this version, if it is.
+  /// Returns whether `found` is this registration's znode, and if so records its version.
   bool claim(const stat_t& found, std::int64_t session);
   void let_go();
   /// Tells the other registrations of this client that our znode is about to be deleted.
   void announce_removal();
-  /// Whether another registration of this client has announced that for the znode.
+  /// Whether another registration of this client has called announce_removal() for the znode.
   [[nodiscard]] bool is_being_removed(const stat_t& found) const;
-  /// Of the node that is ours; unset where there is none.
+  /// Returns the czxid of our znode, if we have one.
   [[nodiscard]] std::optional<std::int64_t> czxid() const { return czxid_; }
-  /// Whether a node of this owner may be one that we made.
+  /// Whether this registration has tried to create its znode in that session.
   [[nodiscard]] bool was_ours(std::int64_t session) const;
 
-  /// Takes a read or exists of the generation node.
+  /// Records the result of a read or an exists request for the generation znode.
   void see_generation(settled<reply_value> found);
   /// Unset where there is no generation node.
   [[nodiscard]] std::optional<std::int64_t> generation() const { return generation_; }
   [[nodiscard]] std::int32_t generation_version() const { return generation_version_; }
-  /// Whether a late copy of this session has created `found` since the generation was read. It is true only once for a
-  /// znode, because a znode that did not raise the generation looks the same.
+  /// Whether a delayed create of this session has made `found` since the generation was read. It returns true only once
+  /// for each znode, because a znode whose creation did not raise the generation looks the same.
   [[nodiscard]] bool has_outdated_generation(const stat_t& found, std::int64_t session);
 
-  /// A change or a deletion at the current version may arrive late. A later znode with this path would repeat the
-  /// version, so the writes of this client step over it, within their transaction.
+  /// Records that a change or a deletion at the current version may arrive late. A later znode with this path would
+  /// reach the same version, so this client's writes skip that version by writing twice in one transaction.
   void note_lost_write(std::int64_t session) { claims_->note_lost_write(session, settings_.path, version_); }
-  /// Whether a late copy would be applied at this version.
+  /// Whether a delayed write would be applied to the znode at this version.
   [[nodiscard]] bool is_exposed_at(std::int32_t version) const {
     return !generation_ && claims_->has_lost_write(settings_.path, version);
   }
-  /// The server has rejected the latest write. If that write had stepped over a version, the function returns true, and
-  /// the next write is a plain one. A step needs the WRITE permission, and more room in a quota.
+  /// Call it when the server has rejected the latest write. Returns true if that write skipped a version, and then the
+  /// next write is a plain one. Skipping needs the WRITE permission and more room in a quota.
   [[nodiscard]] bool falls_back() { return stays_plain_ = steps_; }
 
-  /// @param replaced  the version of a node that has to go first; needs a generation.
+  /// @param replaced The version of an existing znode to delete first. This requires a generation znode.
   [[nodiscard]] operation creation(const std::string& data, std::int64_t session, std::optional<std::int32_t> replaced);
   void on_created(const reply_value& answer, std::int64_t session);
   [[nodiscard]] operation change(const std::string& data);
@@ -94,13 +94,13 @@ class kept_node {
   std::optional<std::int64_t> czxid_;
   std::int64_t session_ = 0;  // the znode's owner
   bool has_claim_ = false;    // A persistent znode is shared, so it is in the register only while it is being deleted.
-  bool steps_ = false, stays_plain_ = false;  // of the latest write, and of the next one
+  bool steps_ = false, stays_plain_ = false;  // The latest write skipped a version; the next must not.
   std::int32_t version_ = 0;
   std::optional<std::int64_t> generation_;
   std::int32_t generation_version_ = 0;
   std::int64_t generation_zxid_ = 0;    // The generation is known to be current for znodes up to this czxid.
   std::size_t written_at_ = 0;          // which result of the latest transaction has the new version
-  std::vector<std::int64_t> sessions_;  // in which a node of ours may have been made, the latest last
+  std::vector<std::int64_t> sessions_;  // the sessions in which we may have created the znode, oldest first
 };
 
 }  // namespace zkr::recipes

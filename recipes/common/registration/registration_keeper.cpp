@@ -67,7 +67,7 @@ void registration_keeper::set_data(std::string data, handler<void> done) {
     const std::scoped_lock lock(mutex_);
     if (const auto runs = driver_.lock(); runs && !leaving_) {
       stores_.emplace(++serial_, std::move(done));
-      // Within the lock, so that serials come in their order: it only queues.
+      // tell() only enqueues. Calling it under the lock keeps the serials in order.
       runs->tell(registration_machine::new_data{std::move(data), serial_});
       return;
     }
@@ -102,7 +102,7 @@ subscription registration_keeper::observe(unique_function<void(const registratio
   return status_.subscribe(client_, std::move(handler));
 }
 
-// ---- what the machine says ------------------------------------------------------------------------------------------
+// ---- events from the machine ----------------------------------------------------------------------------------------
 
 void registration_keeper::on_begin(const std::weak_ptr<driver>& runs) {
   const std::scoped_lock lock(mutex_);
@@ -134,7 +134,7 @@ void registration_keeper::on_emit(const emit_action& what) {
 }
 
 void registration_keeper::on_wait_ended(const error& why) {
-  // Of the driver itself, before anything was done: a session that is not adopted.
+  // The driver reports this before the machine has started, if it rejects a resumed session.
   handler<void> ready;
   {
     const std::scoped_lock lock(mutex_);
@@ -211,7 +211,7 @@ void start_registration(const operations& client, registration_settings settings
   const bool is_persistent = settings.mode == create_mode::persistent;
   auto keeper =
       std::make_shared<registration_keeper>(client, std::move(settings), std::move(judge), std::move(on_present));
-  // Weakly: the keeper has this until it is ready, and the driver has the keeper.
+  // The pointer is weak, because the keeper owns this handler until it is ready. The driver owns the keeper.
   auto answer = [weak = std::weak_ptr(keeper), recipe, is_persistent, path = keeper->path(),
                  done = std::move(done)](const result<void>& outcome) mutable {
     const auto kept = weak.lock();

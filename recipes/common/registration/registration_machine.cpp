@@ -27,12 +27,12 @@ void registration_machine::on_session_over() {
   if (!node_.persistent()) end();
 }
 
-/// Nobody wants it any more: leave nothing behind.
+/// The registration is no longer wanted, so its znode must be deleted.
 void registration_machine::on_cancel() {
   node_.announce_removal();
   if (removing_) return;
   switch (stage_) {
-    case stage::looking: return;  // what is found decides
+    case stage::looking: return;  // The pending read decides what to do.
     case stage::present: return unconfirmed_ ? examine() : remove();
     case stage::pausing: return settle();
     case stage::away:
@@ -49,7 +49,7 @@ void registration_machine::on_suspended() {
   if (node_.czxid() && was_present_ && !is_over()) act(emit_action{.what = emit_suspended});
 }
 
-/// Where it was removed meanwhile, its watch says so.
+/// If the znode was deleted during the disconnect, its watch reports that.
 void registration_machine::on_reconnected() {
   // An election or a restart closes every connection, and gives every session its full timeout again, also the rival's.
   if (wait_.limit > duration::zero()) restart_wait();
@@ -77,7 +77,7 @@ void registration_machine::on_told(const std::any& what) {
   }
 }
 
-// ---- making it ------------------------------------------------------------------------------------------------------
+// ---- creating the znode ---------------------------------------------------------------------------------------------
 
 void registration_machine::try_anew() {
   made_parents_ = false;
@@ -91,7 +91,8 @@ void registration_machine::begin_look() {
   sent_.reset();
 }
 
-/// The generation first: a registration of another's after that raises it, and ours, which compares it, fails.
+/// Reads the generation first. If another client registers after that read, it raises the generation, and our create
+/// fails its version check.
 void registration_machine::look() {
   begin_look();
   made_parents_ = false;
@@ -168,7 +169,7 @@ void registration_machine::on_generation(settled<reply_value> found) {
   generation_error_ = found || found.is(errc::no_node) ? std::nullopt : std::optional(found.error());
 }
 
-/// Only notes it: the read behind it decides.
+/// Only records the result. The read that follows the create decides what to do.
 void registration_machine::on_claimed(settled<reply_value> made) {
   may_have_made_ = static_cast<bool>(made);
   if (made) {
@@ -187,11 +188,12 @@ void registration_machine::on_looked(settled<node> found) {
   const auto of_generation = std::exchange(generation_error_, std::nullopt);
   if (!found && !found.is(errc::no_node)) return refused(found.error());
   if (of_generation) return refused(*of_generation);
-  // A late copy of a create can replace our znode with one that has older data.
+  // A delayed copy of a create can replace our znode with one that has older data.
   const bool is_gone = !found || (found->stat.ephemeral_owner == session_id() && found->stat.czxid != node_.czxid());
   if (is_gone && stage_ == stage::present) return on_change(watch_event_type::removed);
   if (!found) return nobody_there();
-  // The wait is limited, because the server may reject that deletion.
+  // Another registration of this client may be deleting the znode. The wait for that is limited, because the server may
+  // reject the deletion.
   const bool would_adopt = node_.persistent() && !was_present_ && !is_over() && found->stat.ephemeral_owner == 0;
   if (would_adopt && !wait_.is_over && node_.is_being_removed(found->stat)) return await(found->stat, pause);
   if (node_.has_outdated_generation(found->stat, session_id())) return look();
@@ -223,13 +225,14 @@ void registration_machine::nobody_there() {
   }
 }
 
-// ---- another's node -------------------------------------------------------------------------------------------------
+// ---- another owner's znode ------------------------------------------------------------------------------------------
 
 void registration_machine::meet(const node& rival) {
   const auto owner = rival.stat.ephemeral_owner;
   if (owner == session_id() && node_.is_being_removed(rival.stat)) return await(rival.stat);
   if (owner != session_id() && node_.was_ours(owner)) {
-    // Of our own earlier session. Only under a guard is it certain that it is not removed in another's place.
+    // The znode belongs to an earlier session of ours. Without the generation check, a delete could hit a new owner's
+    // znode.
     return node_.guarded() ? make_claim(rival.stat.version) : await(rival.stat);
   }
   if (rival.stat.czxid != wait_.czxid) {
@@ -265,13 +268,13 @@ void registration_machine::restart_wait() {
 
 void registration_machine::stop_waiting() { stop(std::exchange(wait_, {}).timer); }
 
-// ---- our node -------------------------------------------------------------------------------------------------------
+// ---- our znode ------------------------------------------------------------------------------------------------------
 
 void registration_machine::take(const node& found) {
   unconfirmed_ = false;
   stop_waiting();
   if (is_over()) {
-    // A persistent node has no owner: only what we have made, or may have made, is ours to remove.
+    // A persistent znode has no owner, so delete it only if we have used it or may have created it.
     const bool ours = !node_.persistent() || was_present_ || attempt_ == attempt::made ||
                       (may_have_made_ && found.stat.mzxid == found.stat.czxid && found.data == wanted_.data);
     return ours ? remove() : end();
@@ -282,7 +285,7 @@ void registration_machine::take(const node& found) {
   reported_ = false;
   say_present();
   const bool is_exposed = node_.is_exposed_at(found.stat.version);
-  // While the registration is present, the data that another client has written stays.
+  // While the registration is present, it does not overwrite data that another client has written.
   const bool is_new = std::exchange(stage_, stage::present) != stage::present;
   if (is_new) stored_ = found.data;
   if (is_new && (stored_ != wanted_.data || (is_exposed && has_stored_))) return store();
@@ -309,7 +312,7 @@ void registration_machine::store() {
 }
 
 void registration_machine::on_stored(settled<reply_value> stored) {
-  if (stage_ != stage::present) return;  // another's node has taken its place
+  if (stage_ != stage::present) return;  // Another owner's znode has replaced ours.
   if (stored.is(errc::no_node) || stored.is(errc::bad_version)) return look();
   if (!stored && node_.falls_back()) return store();
   auto sent = *std::exchange(sent_, std::nullopt);
@@ -317,7 +320,7 @@ void registration_machine::on_stored(settled<reply_value> stored) {
     node_.on_changed(*stored);
     stored_ = std::move(sent.data);
   } else if (sent.serial == wanted_.serial) {
-    wanted_.data = stored_;  // what cannot be stored now could not be stored in the next session either
+    wanted_.data = stored_;  // The rejected data would be rejected in the next session too.
   }
   act(emit_action{
       .what = emit_stored, .problem = stored ? std::nullopt : std::optional(stored.error()), .number = sent.serial});
@@ -335,7 +338,7 @@ void registration_machine::lose_claim() {
   node_.let_go();
 }
 
-// ---- removing it ----------------------------------------------------------------------------------------------------
+// ---- deleting the znode ---------------------------------------------------------------------------------------------
 
 void registration_machine::remove() {
   enter("removing");
@@ -359,12 +362,12 @@ void registration_machine::examine() {
   ask_behind(check_exists{path()}, [this](settled<stat_t> found) {
     if (!found && !found.is(errc::no_node)) return rest(found.error());
     if (!found || (node_.persistent() && found->czxid != node_.czxid())) return end();
-    // A newer znode of this session that no registration has is the late copy of a create.
+    // An unclaimed newer znode of this session comes from a delayed copy of a create.
     node_.claim(*found, session_id()) ? remove() : end();
   });
 }
 
-/// The server does not let us make or read the node, or the generation.
+/// Called if the server rejects a create or a read of the znode or of its generation znode.
 void registration_machine::refused(const error& why) {
   if (was_present_) return rest(why);
   blame(why);

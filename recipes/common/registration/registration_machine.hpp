@@ -10,39 +10,39 @@
 
 namespace zkr::recipes {
 
-/// Keeps one node of a fixed name: made, made again, given new data, removed at the end. PROTOCOL.md has the table that
-/// this class follows; a name in it is a state or a handler here.
+/// Maintains one znode with a fixed name: creates it, recreates it, updates its data, and finally deletes it. The state
+/// table in PROTOCOL.md uses the names of this class's states and handlers.
 class registration_machine final : public settled_machine {
  public:
-  /// Our node is there: `number` is its czxid, `text` its generation, where there is one.
+  /// Our znode exists. `number` is its czxid, and `text` is its generation, if it has one.
   static constexpr int emit_present = 1;
-  /// The connection is lost; our node is there as long as the session lives.
+  /// The connection is lost. Our znode exists for as long as the session does.
   static constexpr int emit_suspended = 2;
-  /// Our node is gone, and is about to be made again.
+  /// Our znode is gone, and is about to be recreated.
   static constexpr int emit_absent = 3;
-  /// Another's node is there: `*rival`. Answer with one of the verdicts below. `text` is "waited" where the time that an
-  /// earlier verdict gave is over.
+  /// Another owner's znode exists, and is stored in `*rival`. Reply with await_rival, replace_rival or give_way. `text`
+  /// is "waited" if an earlier await_rival has timed out.
   static constexpr int emit_rival = 4;
-  /// The data with the serial `number` or later ones are in the node; or they were refused: `problem`.
+  /// The znode has the data with the serial `number` or newer data. If `problem` is set, the write was rejected.
   static constexpr int emit_stored = 5;
-  /// Between two attempts where the server refuses what it has granted before.
+  /// The delay between retries if the server rejects a request that it allowed before.
   static constexpr duration pause = std::chrono::seconds(1);
 
-  /// @param rival  where the node of another is written before emit_rival.
+  /// @param rival Receives the other owner's znode before emit_rival.
   registration_machine(registration_settings settings, std::shared_ptr<claim_register> claims,
                        std::shared_ptr<node> rival);
 
-  // What the glue tells. `cancel` and `release` end it.
+  // The messages from registration_keeper. `cancel` and `release` end the machine.
   struct new_data {
     std::string data;
-    std::int32_t serial = 0;  ///< Grows.
+    std::int32_t serial = 0;  ///< Increases with each update.
   };
-  /// Waits until the rival is gone; at most so long on one connection, where `at_most` is not 0.
+  /// Waits until the other znode is gone. Unless `at_most` is 0, it limits the wait on each connection.
   struct await_rival {
     stat_t rival;
     duration at_most{};
   };
-  /// Takes the rival's place: it is known to be of nobody who lives. Needs a generation node, else the same as waiting.
+  /// Replaces the other znode, whose owner is known to be dead. Without a generation znode, it waits instead.
   struct replace_rival {
     stat_t rival;
   };
@@ -51,9 +51,9 @@ class registration_machine final : public settled_machine {
   };
 
  private:
-  /// The states, as far as events mean different things in them.
+  /// The states that differ in how they handle events.
   enum class stage : std::uint8_t { away, looking, judging, waiting, present, pausing };
-  /// What became of the create in the flight that is out.
+  /// The result of the create in the current batch of requests.
   enum class attempt : std::uint8_t { none, made, lacks_parent, lacks_generation, refused, beaten };
   struct rival_wait {
     std::int64_t czxid = 0;
@@ -107,16 +107,16 @@ class registration_machine final : public settled_machine {
   kept_node node_;
   stage stage_ = stage::away;
   attempt attempt_ = attempt::none;
-  std::optional<error> refusal_;  // of the attempt
+  std::optional<error> refusal_;  // why the attempt was rejected
   std::optional<error> generation_error_;
   rival_wait wait_;
   new_data wanted_;
-  std::optional<new_data> sent_;  // of the store that is out
+  std::optional<new_data> sent_;  // the data of the update in flight
   std::string stored_;
-  bool made_parents_ = false;   // in the flight that is out
-  bool may_have_made_ = false;  // the last create was not refused
+  bool made_parents_ = false;   // in the current batch of requests
+  bool may_have_made_ = false;  // The last create was not rejected.
   bool was_present_ = false;
-  bool has_stored_ = false;   // we have changed the data of a node
+  bool has_stored_ = false;   // This registration has tried to change a znode's data.
   bool unconfirmed_ = false;  // the node has not been read since a connection was lost
   bool removing_ = false;
   bool reported_ = false;

@@ -63,7 +63,7 @@ void config_follower::fail_waiting() {
   for (auto& done : unanswered) done(error(errc::closed, "config_store", options_.path));
 }
 
-// ---- the file -------------------------------------------------------------------------------------------------------
+// ---- the last-known-good file ---------------------------------------------------------------------------------------
 
 void config_follower::read_file() {
   if (from_servers_) return;
@@ -110,7 +110,7 @@ void config_follower::take_index(const node& index) {
   }
   const config_version named{.czxid = index.stat.czxid, .entry = all ? all->entries.front() : config_entry()};
   if (all && wanted_ && wanted_->same_as(named.czxid, named.entry)) return doubted_.reset();
-  // The cache itself never goes back, but it can lag behind a publication from here.
+  // The cache itself never goes back, but it can lag behind this store's own publication.
   if (all && is_own_ && named.before(shown_.czxid, shown_.entry)) return confirm(named);
   take(named);
   if (!all) refuse(named, error(errc::data_inconsistency, {}, {}, not_a_config_store));
@@ -123,7 +123,7 @@ void config_follower::take(const config_version& named) {
   is_own_ = false;
 }
 
-/// If the index is still older after a write barrier, the history has started again.
+/// Reads the index again after a write barrier. If it is still older than `shown_`, the store's history has restarted.
 void config_follower::confirm(const config_version& older) {
   doubted_ = older;
   if (std::exchange(confirming_, true)) return;
@@ -146,11 +146,11 @@ void config_follower::confirm(const config_version& older) {
               [found](const recipes::verdict&) { return *found; });
 }
 
-/// Loads what the index names, unless that is shown, refused, or under way.
+/// Loads the generation that the index names, unless it is already shown, rejected or being loaded.
 void config_follower::load() {
   if (!wanted_ || refused_ || loading_ || stop_.stop_requested()) return;
   if (shown_.same_as(wanted_->czxid, wanted_->entry)) {
-    if (!from_servers_) show(shown_);  // as the file has it
+    if (!from_servers_) show(shown_);  // The file already had this generation.
     return;
   }
   start_load(*wanted_);
@@ -215,7 +215,8 @@ void config_follower::retry_later(const config_version& which) {
   zkr::detail::start_wait(client_, pause, std::move(due), {.stop = stop_.get_token()});
 }
 
-/// Its parts are gone: either it is history by now, which the index's cache will report, or somebody has removed them.
+/// Reads the index after a load has found a part missing. Either the generation has left the history, which the cache
+/// of the index will report, or another client has deleted its parts.
 void config_follower::look_again(const config_version& which) {
   auto looked = [self = shared_from_this(), which](const result<node>& index) {
     const auto all = index ? parse_index(index->data) : std::nullopt;
@@ -243,7 +244,7 @@ result<void> config_follower::check(const config_content& what) {
   auto good = [this, &what]() -> result<void> {
     try {
       return (*validate_)(what);
-    } catch (...) {  // a publication has to end, too
+    } catch (...) {  // A publication must still complete.
       return error(errc::invalid_argument, {}, {}, "the validator threw an exception");
     }
   }();
@@ -269,7 +270,7 @@ void config_follower::show_published(config_version what) {
   publish();
 }
 
-// ---- telling --------------------------------------------------------------------------------------------------------
+// ---- notifying ------------------------------------------------------------------------------------------------------
 
 void config_follower::publish() {
   const auto before = current();
@@ -282,7 +283,7 @@ void config_follower::publish() {
                                             : config_view::source::nowhere;
   const bool missing = fresh && (!index_->node || index_->node->data.empty());
   const bool ours_is_later =
-      is_ahead_ && index_ &&  // the cache does not know yet what was published from here
+      is_ahead_ && index_ &&  // the cache has not yet seen this store's publication
       (index_->as_of < shown_.czxid || (index_->node && index_->node->stat.czxid == shown_.czxid));
   if (index_ && index_->problem) {
     next.problem = index_->problem;

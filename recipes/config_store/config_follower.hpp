@@ -14,9 +14,10 @@
 
 namespace zkr::recipes {
 
-/// What a store shows: takes what its cache of the index reports, loads the generation that it names, checks it, keeps it.
+/// Maintains a store's current configuration. When the cache of the index names a new generation, it loads, validates
+/// and publishes that generation.
 ///
-/// What is said to be on the strand happens on that of client(), which comes from with_own_strand().
+/// "The strand" below is that of client(), which comes from with_own_strand().
 class config_follower : public std::enable_shared_from_this<config_follower> {
  public:
   config_follower(operations client, operations steps, config_store_options options);
@@ -28,33 +29,33 @@ class config_follower : public std::enable_shared_from_this<config_follower> {
   [[nodiscard]] std::shared_ptr<const config_view> current() const { return current_.load(); }
   /// The backoff of this store's publications.
   [[nodiscard]] const std::shared_ptr<contention>& races() const noexcept { return races_; }
-  /// Why nothing can be done with the options.
+  /// Returns an error if the options are invalid or the client is closed.
   [[nodiscard]] std::optional<error> why_refused() const;
 
-  /// Reads the file, once, on the strand.
+  /// Reads the last-known-good file on the strand. Only the first call has an effect.
   void begin();
   /// Returns true once begin() has been called.
   [[nodiscard]] bool has_begun() const {
     const std::scoped_lock lock(mutex_);
     return begun_;
   }
-  /// Ends the following, and waits for a validator that the following has called on another thread.
+  /// Stops following the store. Waits for a validator call that the follower is running on another thread.
   void stop() noexcept;
-  /// Waits for a running step and starts no other, but ends no handler. stop() must follow.
+  /// Waits for a running step and starts no other, but completes no handler. stop() must follow.
   void mute() const noexcept { zkr::detail::mute(following_); }
   [[nodiscard]] subscription observe(unique_function<void(const config_view&)> handler);
-  /// Calls `done` as soon as the servers' configuration, or why there is none, is known.
+  /// Calls `done` once the servers' configuration is known, or the reason why there is none.
   void await(handler<void> done);
-  /// What a start comes to by now.
+  /// Returns the result that start() would have now.
   [[nodiscard]] result<void> verdict() const;
 
   // On the strand:
   void arrive(const node_snapshot& index);
-  /// What the user's validator says of it. It throws: it refuses.
+  /// Runs the validator. An exception counts as a rejection.
   [[nodiscard]] result<void> check(const config_content& what);
-  /// Shows what was published from here, unless a later one is shown already.
+  /// Shows a generation that this store has published, unless a later one is already shown.
   void show_published(config_version what);
-  /// What is shown, where it is from the servers; for who needs its content again.
+  /// Returns the shown generation if it came from the servers, so that a publication need not load it again.
   [[nodiscard]] const config_version* shown() const noexcept { return from_servers_ ? &shown_ : nullptr; }
 
  private:
@@ -84,9 +85,9 @@ class config_follower : public std::enable_shared_from_this<config_follower> {
 
   // On the strand only:
   config_version shown_;
-  bool from_servers_ = false;                // shown_ is
+  bool from_servers_ = false;                // shown_ came from the servers, not from the file
   std::optional<node_snapshot> index_ = {};  // as the cache shows it
-  std::optional<config_version> wanted_;     // what the index names; without its content
+  std::optional<config_version> wanted_;     // the generation that the index names, without its content
   std::optional<config_version> doubted_;    // looks older than shown_, and waits for confirm()
   std::optional<error> refused_;             // why wanted_ cannot be shown
   bool load_has_failed_ = false;  // refused_ is a server's error, and says nothing about the generation or its ACL
@@ -94,23 +95,23 @@ class config_follower : public std::enable_shared_from_this<config_follower> {
   bool reported_foreign_file_ = false;
   bool confirming_ = false;
   bool loading_ = false;
-  bool load_is_current_ = false;  // since it began, the cache has been fresh and nothing else was shown
-  int missed_loads_ = 0;          // in a row, because the generation had left the history
-  bool is_ahead_ = false;         // the cache has shown no index since a publication from here
-  bool caught_up_ = false;        // since the cache was fresh again, what it names was shown or refused
+  bool load_is_current_ = false;  // since the load began, the cache has been fresh and nothing else was shown
+  int missed_loads_ = 0;          // consecutive failed loads, usually of a generation that had left the history
+  bool is_ahead_ = false;         // the cache has shown no index since this store published
+  bool caught_up_ = false;        // since the cache became fresh, its generation was shown or rejected
 
   mutable std::mutex mutex_;
-  bool begun_ = false;  // guarded by mutex_, as all below
+  bool begun_ = false;  // This and the next two members are guarded by mutex_.
   bool known_ = false;
   std::vector<handler<void>> waiting_;
 
   const report_gate gate_;  // for the steps that call the validator
-  subscription following_;  // of gate_
+  subscription following_;  // the handle of gate_
 };
 
-/// Loads a generation's content. `done` on the client's inner strand.
+/// Loads a generation's content. `done` runs on the client's inner strand.
 ///
-/// @par Errors  no_node: its parts were removed. data_inconsistency.
+/// @par Errors  no_node if its parts were deleted, and data_inconsistency if they are damaged.
 void load_generation(const operations& client, const std::string& path, const config_entry& which,
                      handler<config_content> done, call_options wait);
 

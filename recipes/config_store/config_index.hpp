@@ -9,12 +9,12 @@
 #include "recipes/common/checksum.hpp"
 #include "zkrecipes/recipes/config_store.hpp"
 
-// What stands in a store's node, and what the nodes below it are called. recipes/config_store/PROTOCOL.md
+// The format of a store's index, and the names of its children. See PROTOCOL.md.
 namespace zkr::recipes {
 
 struct config_limits {
   static constexpr std::size_t least_part_bytes = 64;
-  static constexpr std::size_t most_part_bytes = 786'432;  ///< With path and ACL it fits into a frame of 1 MiB.
+  static constexpr std::size_t most_part_bytes = 786'432;  ///< Fits into a 1 MiB frame with its path and ACL.
   static constexpr std::size_t most_bytes = std::size_t{64} << 20U;
   static constexpr std::size_t most_parts = most_bytes / least_part_bytes;
   static constexpr std::size_t least_default_history = 10;
@@ -24,16 +24,16 @@ struct config_limits {
 /// One generation, as the index names it.
 struct config_entry {
   std::uint64_t generation = 0;
-  std::string uuid;  ///< Of its publication.
+  std::string uuid;  ///< Identifies its publication.
   std::size_t parts = 0;
-  std::size_t bytes = 0;          ///< Of all parts.
-  std::uint64_t checksum = 0;     ///< Of all parts.
-  std::int64_t published_ms = 0;  ///< 0: it is the current one, published when the index was written.
+  std::size_t bytes = 0;          ///< The total size of its parts.
+  std::uint64_t checksum = 0;     ///< Covers all parts.
+  std::int64_t published_ms = 0;  ///< 0 for the current generation, whose time is the index's mtime.
 
   friend bool operator==(const config_entry&, const config_entry&) = default;
 };
 
-/// What stands in the store's node: the generations that are kept, the current one first.
+/// The data of the store's znode: the retained generations, the current one first.
 struct config_index {
   std::vector<config_entry> entries;
 
@@ -45,11 +45,12 @@ struct config_index {
 [[nodiscard]] std::string to_text(const config_entry& one);
 [[nodiscard]] std::optional<config_entry> parse_entry(std::string_view line);
 [[nodiscard]] std::string to_text(const config_index& all);
-/// Unset where it is no index. Empty data are one without generations.
+/// Returns std::nullopt if the data is not an index. Empty data is an index without generations.
 [[nodiscard]] std::optional<config_index> parse_index(std::string_view data);
-/// Like parse_index(), but also unset if the znode may have been emptied. Only its children show that in a copy.
+/// Like parse_index(), but also fails if the znode may have been emptied. In a copied tree, only its children reveal
+/// that.
 [[nodiscard]] std::optional<config_index> intact_index(const node& index);
-/// The index after a further publication, of which `keep` generations are left.
+/// Returns the index after publishing `next`, with at most `keep` generations.
 [[nodiscard]] config_index with_next(const config_index& seen, std::int64_t seen_mtime_ms, config_entry next,
                                      std::size_t keep);
 
@@ -62,24 +63,25 @@ inline constexpr const char* no_config_key =
     "or '='";
 [[nodiscard]] bool is_config_key(std::string_view key) noexcept;
 
-/// Turns a random UUID into one with the reserved variant `e` that ends in the generation's number, so that the number survives the index.
+/// Puts the generation's number at the end of a random UUID, and marks the UUID with the reserved variant `e`. The
+/// number then survives a loss of the index.
 [[nodiscard]] std::string numbered_uuid(std::string uuid, std::uint64_t generation);
-/// Returns that number, or 0 for another UUID.
+/// Returns the number that numbered_uuid() has stored, or 0 for any other UUID.
 [[nodiscard]] std::uint64_t generation_in(std::string_view uuid);
 
 [[nodiscard]] std::string publisher_node(std::string_view uuid);
 [[nodiscard]] bool is_publisher_node(std::string_view name) noexcept;
 [[nodiscard]] std::string part_node(std::string_view uuid, std::size_t part);
-/// The names of a generation's parts, with the store's path.
+/// Returns the full paths of a generation's parts.
 [[nodiscard]] std::vector<std::string> part_paths(const std::string& path, const config_entry& of);
 /// Returns the UUID in a name of the form data-<uuid>-<n>, or an empty string for any other name.
 [[nodiscard]] std::string_view uuid_of_part(std::string_view name);
-/// Which of a store's children belong to no generation of the index and to no publisher that is at work.
+/// Returns the parts that belong neither to a generation in the index nor to an active publisher.
 [[nodiscard]] std::vector<std::string> leftovers(const std::vector<std::string>& children, const config_index& all);
-/// Whether a store's children are more than failed first publications can leave behind.
+/// Whether the children prove that a publication has succeeded. Failed first publications could not have left them.
 [[nodiscard]] bool shows_publication(const std::vector<std::string>& children);
 
-/// The content that parts make up, or what is wrong with them.
+/// Joins the parts, verifies their size and checksum, and parses the content.
 [[nodiscard]] result<config_content> assemble(const std::vector<std::string>& parts, const config_entry& of);
 
 }  // namespace zkr::recipes

@@ -41,7 +41,7 @@ void config_publication::attempt() {
   pause(of_->races()->next_pause(limit()), [this] { read_index(); });
 }
 
-// ---- what there is --------------------------------------------------------------------------------------------------
+// ---- reading the current state --------------------------------------------------------------------------------------
 
 /// Also reads the store's ACL if the options have none. The two requests share a round trip.
 void config_publication::read_index() {
@@ -115,7 +115,7 @@ void config_publication::on_index(const node& index) {
   auto intact = intact_index(index);
   is_intact_ = intact.has_value();
   if (intact) return on_history(*std::move(intact));
-  // A second recovery could take the pieces of this repair's first attempt for a generation.
+  // A second recovery could mistake the pieces of this repair's first attempt for a generation.
   if (is_unchanged && known.current() != 0) return on_history(std::move(known));
   auto recovered = machine_step<config_index>([this](result<config_index> all) {
     if (!all) return on_unread(all.error());
@@ -143,7 +143,8 @@ void config_publication::on_history(config_index all) {
   load(index_.current(), &config_publication::on_current);
 }
 
-/// What was only read in a session that was lost is read again in the next, where one follows: the deadline is the caller's.
+/// Whether to retry a read that failed because the session was lost. It is retried in the next session, if one follows,
+/// until the caller's deadline.
 bool config_publication::goes_on_after(errc problem) {
   if (problem != errc::session_lost) return false;
   // The same failure in the same state shows that no session follows, or that the client is pinned to the lost one.
@@ -183,14 +184,15 @@ void config_publication::load(std::uint64_t generation, next_step then) {
     }
     if (why.code() == errc::no_auth) return on_current(config_content());
     if (why.code() != errc::no_node) return end(failure(why.code(), why.detail()));
-    // It is history by now, unless somebody removed its parts: then a second look finds the same.
+    // The generation has probably left the history. If a second read finds the same one, another client has deleted its
+    // parts.
     if (std::exchange(missing_, uuid) != uuid) return read_index();
     on_damaged(then, "another client deleted the znodes that hold a generation's content");
   });
   load_generation(steps(), path(), *entry, std::move(loaded), rest());
 }
 
-/// Only a publication of changes needs the current content, so the other two can repair a store.
+/// Only a publication of changes needs the current content, so a replacement or a rollback can repair a store.
 bool config_publication::needs_content(next_step then) const {
   return then != &config_publication::on_current || std::holds_alternative<config_changes>(what_);
 }
@@ -201,7 +203,7 @@ void config_publication::on_damaged(next_step then, const std::string& how) {
   end(failure(errc::data_inconsistency, how + "; replace the whole configuration, or roll back to another generation"));
 }
 
-// ---- what is to be --------------------------------------------------------------------------------------------------
+// ---- publishing the new content -------------------------------------------------------------------------------------
 
 void config_publication::on_current(config_content current) {
   current_ = std::move(current);
@@ -264,7 +266,8 @@ void config_publication::switch_to(config_content next) {
                                                    progress_, keep_open(steps()));
   auto offered = machine_step<void>(
       [this, next = std::move(next)](const result<void>& how) mutable { on_offered(std::move(next), how); });
-  // A store that publishes without a pause is faster than its rivals, which have to load its generation. It would never lose.
+  // Seeing a rival counts as a lost race. Otherwise a store that publishes continuously would always win, because its
+  // rivals first have to load its generation.
   auto on_rival = [races = of_->races(), began = began_](const emit_action& /*notice*/) { races->note_lost(began); };
   auto unless_beaten = [path = path()](const verdict& end) {
     return end.said.what == publish_machine::emit_beaten ? error(errc::bad_version, "config_store", path)

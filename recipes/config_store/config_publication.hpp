@@ -11,12 +11,12 @@
 
 namespace zkr::recipes {
 
-/// What is to be published: changes, a content, or that of a former generation.
+/// The input of a publication: changes, a whole content, or the number of a generation to roll back to.
 using config_order = std::variant<config_changes, config_content, std::uint64_t>;
 
-/// A publication: reads the index and what it names, makes the next content, has it checked, and has a machine publish it;
-/// again where others were faster, or where it is certain that a lost connection took it along. All but run() happens on
-/// the follower's strand.
+/// One publication. It reads the index and the current generation, builds and validates the new content, and runs a
+/// publish_machine. It retries if another publisher was faster, or if the attempt is known not to have been applied
+/// after a disconnect. Everything except run() happens on the follower's strand.
 class config_publication final : public zkr::detail::compound<config_published> {
  public:
   config_publication(std::shared_ptr<config_follower> of, config_order what, config_store::expectation expected,
@@ -55,14 +55,14 @@ class config_publication final : public zkr::detail::compound<config_published> 
   const config_order what_;
   const config_store::expectation expected_;
 
-  config_index index_;  // of this attempt, as all below
+  config_index index_;  // This and the following members belong to the current attempt.
   stat_t stat_;
   time_point began_;
   bool is_intact_ = false;  // The index was parsed, and not recovered from the pieces.
   acl_list acl_;            // of the new generation
   config_content current_;
   std::shared_ptr<publish_progress> progress_;
-  std::string missing_;                     // the publication whose parts were not there
+  std::string missing_;                     // the UUID of the generation whose parts were missing
   std::pair<std::uint64_t, bool> lost_in_;  // the client's session at the last session_lost, and whether it was lost
   bool has_synced_ = false;
 };

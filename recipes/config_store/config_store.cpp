@@ -47,7 +47,7 @@ void publish_for(const follower_pointer& of, config_order what, config_store::ex
   begin_publication(of, std::move(what), expected, for_user(of, std::move(done)), std::move(wait));
 }
 
-/// The index with its node's metadata.
+/// The index and its znode's stat.
 struct index_seen {
   config_index all;
   stat_t stat;
@@ -139,7 +139,7 @@ void config_store::begin(handler<void> done, call_options wait) {
   if (auto why = follower_of(follower_)->why_refused()) return done(*std::move(why));
   if (!wait.timeout) wait.timeout = recipes::default_timeout;
   follower_of(follower_)->begin();
-  // Behind what the handlers' strand has to do with the file.
+  // Run on the follower's strand, so that the last-known-good file has been read first.
   auto judged = [follower = follower_of(follower_), done = std::move(done)](result<void> how) mutable {
     recipes::run_handler(follower->client(), [follower, done = std::move(done), how = std::move(how)]() mutable {
       const bool late = !how && how.error().code() == errc::timed_out;

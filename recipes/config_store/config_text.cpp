@@ -20,7 +20,7 @@ void append_escaped(std::string& to, std::string_view value) {
   }
 }
 
-/// Unset where it holds an escape that means nothing.
+/// Returns std::nullopt if the text has an invalid escape sequence.
 std::optional<std::string> without_escapes(std::string_view text) {
   std::string value;
   value.reserve(text.size());

@@ -72,15 +72,15 @@ class recovery_machine final : public settled_machine {
                                              first.ctime});
   }
 
-  const bool may_be_new_;  // The index is empty and has the version 0, as that of a new store or of a copy has.
+  const bool may_be_new_;  // The index is empty and has version 0, as in a new or copied store.
   const std::shared_ptr<found_generations> into_;
   std::map<std::string, std::size_t> unread_;  // the number of pieces, by UUID
-  std::vector<node> pieces_;                   // of the first of those
+  std::vector<node> pieces_;                   // the pieces of the first entry in unread_
   std::size_t missing_ = 0;
 };
 
-/// Gives each generation a different number. One without a number precedes its successor. The last one's successor is the
-/// write that has destroyed the index, because each write raises the version by one.
+/// Gives each generation a distinct number. One without a number gets its successor's number minus one. For the newest,
+/// the successor is the write that destroyed the index, because each write raises the version by one.
 config_index index_of(const found_generations& found, std::int32_t version) {
   config_index all;
   auto successor = static_cast<std::uint64_t>(std::max(version, 1));

@@ -8,10 +8,10 @@
 
 namespace zkr::recipes {
 
-/// Reads nodes that never change, however many sessions it takes. PROTOCOL.md has its table.
+/// Reads immutable znodes, retrying across sessions. PROTOCOL.md has the state table.
 class load_machine final : public settled_machine {
  public:
-  /// @param into  has their data, in their order, when the machine succeeds.
+  /// @param into Receives their data, in the order of `paths`.
   load_machine(std::vector<std::string> paths, std::shared_ptr<std::vector<std::string>> into)
       : settled_machine("config_store", {}), paths_(std::move(paths)), into_(std::move(into)) {
     into_->resize(paths_.size());

@@ -17,7 +17,7 @@ publish_machine::publish_machine(publish_settings settings, std::shared_ptr<publ
 // ---- writing --------------------------------------------------------------------------------------------------------
 
 void publish_machine::begin() {
-  if (!entry_.uuid.empty()) return clear();  // what has become of the former session's switch?
+  if (!entry_.uuid.empty()) return clear();  // Find out whether the previous session's switch was applied.
   entry_.generation = settings_.seen.current() + 1;
   entry_.uuid = numbered_uuid(uuid(), entry_.generation);
   entry_.parts = settings_.parts.size();
@@ -31,7 +31,7 @@ void publish_machine::begin() {
   transaction first;
   first.create(mark(), {}, {.mode = create_mode::ephemeral, .acl = settings_.acl});
   first.create(below(part_node(entry_.uuid, 0)), settings_.parts.front(), {.acl = settings_.acl});
-  // A late copy could bring the mark back after clear(), so the next attempt uses other names.
+  // A delayed copy could recreate the marker after clear(), so the next attempt uses other names.
   send_write<operation>(commit{std::move(first)}, late_copy::use_new_name(mark()), &publish_machine::on_uploaded,
                         [this] {
                           entry_.uuid.clear();
@@ -40,10 +40,10 @@ void publish_machine::begin() {
   ask_behind(check_exists{path()}, &publish_machine::on_marked);
 }
 
-/// While the mark exists, the index cannot be deleted. It may have been created again before, with the same version.
+/// While the marker exists, the index cannot be deleted. But it may have been recreated earlier, with the same version.
 ///
-/// Other publishers delete a part that has no mark. The further parts wait for this reply, because they would overtake a
-/// mark that the server has throttled.
+/// Other publishers delete a part that has no marker. The remaining parts wait for this reply, because they would
+/// overtake a marker whose create the server has throttled.
 void publish_machine::on_marked(settled<stat_t> index) {
   if (!index || index->czxid != settings_.seen_stat.czxid) {
     index ? conclude({emit_beaten}) : failed(own_error(index.error()));
@@ -59,7 +59,7 @@ void publish_machine::on_marked(settled<stat_t> index) {
 }
 
 void publish_machine::on_uploaded(settled<reply_value> made) {
-  if (!made && !made.is(errc::node_exists)) {  // that is ours: nobody else has the name
+  if (!made && !made.is(errc::node_exists)) {  // An existing znode is ours, because the name is unique.
     failed(own_error(made.error()));
     return clear();
   }
@@ -78,7 +78,7 @@ void publish_machine::switch_over() {
   set_at(both, settings_.path, to_text(next), settings_.seen_stat.version);
   both.remove(mark());
   may_have_written();
-  // clear() deletes the mark, without which the transaction fails.
+  // clear() deletes the marker, without which a delayed copy of the transaction fails.
   send_write(commit{std::move(both)}, late_copy::use_new_name(mark()), &publish_machine::on_switched,
              &publish_machine::clear);
 }
@@ -97,7 +97,8 @@ void publish_machine::on_switched(settled<committed> switched) {
   clear();
 }
 
-/// No index has ever named these parts. A survey would make every loser delete the parts of all others, so the winner does that.
+/// Deletes only our own parts, which no index has ever named. The full cleanup is left to the winner, because otherwise
+/// every loser would delete the parts of all the others.
 void publish_machine::withdraw() {
   enter("withdrawing");
   transaction own;
@@ -108,7 +109,7 @@ void publish_machine::withdraw() {
       [this](settled<committed> removed) { removed ? end() : clear(); }, &publish_machine::clear);
 }
 
-/// What was sent to be switched is found out.
+/// Only the upload can be cancelled. Once the switch has been sent, the machine waits for its outcome.
 void publish_machine::on_cancel() {
   if (!uploading_) return;
   failed(*blamed());
@@ -117,12 +118,13 @@ void publish_machine::on_cancel() {
 
 void publish_machine::on_session_over() {
   if (uploading_) failed(own_error(errc::session_lost));
-  if (has_concluded()) end();  // the mark goes with the session, and the parts by the next publication
+  if (has_concluded()) end();  // The marker expires with the session, and the next publication deletes the parts.
 }
 
-// ---- finding out, and clearing away ---------------------------------------------------------------------------------
+// ---- resolving the outcome and cleaning up --------------------------------------------------------------------------
 
-/// Once the mark is gone, nothing of ours can be switched to any more; behind the fence, the index tells whether it was.
+/// Deletes the marker, after which our switch can no longer be applied. After a write barrier, the index shows whether
+/// it was.
 void publish_machine::clear() {
   enter("clearing");
   uploading_ = false;
@@ -132,7 +134,7 @@ void publish_machine::clear() {
   };
   send_write<operation>(remove_node{mark()}, late_copy::use_new_name(mark()), note);
   ask_behind(read_operation(fence{path()}), note);
-  // The list first: who switches between the two is in the index.
+  // List before reading the index, so that a generation published between the two requests is in the index.
   ask_behind(list_children{path()}, [this](settled<child_list> children) {
     if (children) children_ = children->names;
     if (!children) refused_ = children.error();
@@ -150,7 +152,8 @@ void publish_machine::on_index(settled<node> index) {
   if (std::ranges::any_of(children_, is_publisher_node)) act(emit_action{.what = emit_notice});
   const auto now = intact_index(*index);  // Without the index, the parts are all that is left of the history.
   auto names = leftovers(children_, now.value_or(config_index()));
-  // If this index has never named our own parts, they go all the same. A repair would take them for a generation.
+  // Even without an intact index, delete our own parts if it never named them. A repair would mistake them for a
+  // generation.
   const bool unused = index->stat.mzxid == settings_.seen_stat.mzxid || index->stat.czxid != settings_.seen_stat.czxid;
   if (!now) std::erase_if(names, [&](const auto& name) { return !unused || uuid_of_part(name) != entry_.uuid; });
   unanswered_ = names.size();
@@ -186,7 +189,7 @@ void publish_machine::published() {
   conclude({emit_published});
 }
 
-/// The caller is told at once, not when all is cleared away.
+/// Reports the failure to the caller immediately, without waiting for the cleanup.
 void publish_machine::failed(error why) { conclude({.what = emit_failed, .problem = std::move(why)}); }
 
 std::string publish_machine::below(const std::string& name) const { return join_path(path(), name); }

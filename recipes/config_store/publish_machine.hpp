@@ -10,29 +10,28 @@
 
 namespace zkr::recipes {
 
-/// What is published, and on top of what.
+/// The content to publish, and the index that it builds on.
 struct publish_settings {
   std::string path;
   config_index seen;
-  stat_t seen_stat;                ///< Of the index: it is switched only if it still has this version.
+  stat_t seen_stat;                ///< The index's stat. The switch requires that the index still has this version.
   std::vector<std::string> parts;  ///< At least one.
   std::size_t history = 1;
   acl_list acl = {};
 };
 
-/// What is known of a publication while it goes on, to the machine and its glue.
+/// The result of a publication, which the machine shares with config_publication.
 struct publish_progress {
   config_entry entry;  ///< The generation, once it was published.
 };
 
-/// One publication that finds out whether it was applied, and removes what dead publishers and old generations left.
-/// It emits an emit_notice if it sees the mark of another publisher.
-/// recipes/config_store/PROTOCOL.md has the table that this class follows.
+/// Publishes one generation, and resolves an unknown outcome. It also deletes the parts of dead publishers and of old
+/// generations. It emits emit_notice if it sees another publisher's marker znode. PROTOCOL.md has the state table.
 class publish_machine final : public settled_machine {
  public:
-  /// It was published: see publish_progress::entry.
+  /// The generation was published. See publish_progress::entry.
   static constexpr int emit_published = 1;
-  /// Somebody else has published since; ours was not, and will not be.
+  /// Another client has published first. Our generation was not published, and never will be.
   static constexpr int emit_beaten = 2;
 
   /// @param open The result of keep_open(). The caller gets its result before the old generations are deleted, and may close
@@ -63,11 +62,11 @@ class publish_machine final : public settled_machine {
   const publish_settings settings_;
   const std::shared_ptr<publish_progress> progress_;
   std::shared_ptr<void> open_;
-  config_entry entry_;  // ours
+  config_entry entry_;  // our generation
   bool uploading_ = false;
-  std::size_t unanswered_ = 0;         // uploads, or removals
-  std::optional<error> refused_;       // of a clearing's requests
-  std::vector<std::string> children_;  // as the clearing has listed them
+  std::size_t unanswered_ = 0;         // uploads or deletions in flight
+  std::optional<error> refused_;       // the error of a request that clear() sent
+  std::vector<std::string> children_;  // as listed by clear()
 };
 
 }  // namespace zkr::recipes

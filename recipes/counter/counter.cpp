@@ -15,7 +15,7 @@ using recipes::versioned_node_settings;
 
 constexpr std::string_view recipe = "counter";
 
-/// What becomes of the number: the one to write, nothing if there is no write, or an error.
+/// The number to write, std::nullopt if there is no write, or an error.
 using next_number = result<std::optional<std::int64_t>>;
 using step = unique_function<next_number(std::int64_t now)>;
 
@@ -35,7 +35,7 @@ versioned_node_settings settings_of(counter_options options) {
   return all;
 }
 
-/// Gives the number in a counter's znode.
+/// Parses the number in a counter's znode.
 struct counter_reader {
   std::string path;
   std::string initial;
@@ -100,7 +100,7 @@ versioned_node::change become(counter_reader read, std::int64_t value) {
   };
 }
 
-/// `met` says of the last attempt whether the number was `expected`.
+/// `*met` receives whether the number was `expected` in the last attempt.
 step exchange(std::int64_t expected, std::int64_t next, std::shared_ptr<bool> met) {
   return [expected, next, met = std::move(met)](std::int64_t now) {
     *met = now == expected;
@@ -108,7 +108,7 @@ step exchange(std::int64_t expected, std::int64_t next, std::shared_ptr<bool> me
   };
 }
 
-/// The number in a node whose data a step has seen or made.
+/// Returns a function that extracts the number from a znode that an update has already parsed or written.
 auto number_in(counter_reader read) {
   return [read = std::move(read)](const node& of) { return read(of).value_or(0); };
 }
@@ -119,7 +119,7 @@ auto block_before(counter_reader read, std::int64_t count) {
 
 result<void> without_value(const result<node>& answer) { return answer ? result<void>() : answer.error(); }
 
-/// `done` for a node, of which `value` makes what it wants.
+/// Returns a handler that converts a znode with `value`, and passes the result to `done`.
 template <typename T, typename Value>
 handler<node> in_terms_of(handler<T> done, Value value) {
   return [done = std::move(done), value = std::move(value)](result<node> answer) mutable {

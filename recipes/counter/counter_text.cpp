@@ -27,7 +27,7 @@ std::optional<std::int64_t> from_big_endian(std::string_view bytes) {
 }
 
 /// Whether the bytes could be a decimal number. As an int64, such bytes exceed 6 * 10^17, and fewer than one value in
-/// 10^9 has them. The rule would not do for an int32, because a counter does reach "0000", which is 808,464,432.
+/// 10^9 has them. The rule would not work for an int32, because a counter can reach "0000", which is 808,464,432.
 bool looks_decimal(std::string_view bytes) {
   return bytes.find_first_not_of("0123456789+-. \t\r\n") == std::string_view::npos;
 }

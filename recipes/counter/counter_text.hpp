@@ -9,11 +9,11 @@
 
 namespace zkr::recipes {
 
-/// The number as a node holds it; unset where it does not fit.
+/// Encodes a number. Returns std::nullopt if it does not fit into the format.
 [[nodiscard]] std::optional<std::string> to_node_data(std::int64_t number, counter_format format);
-/// The number that a node holds; unset where that is none of this format.
+/// Decodes a number. Returns std::nullopt if the data is not in this format.
 [[nodiscard]] std::optional<std::int64_t> from_node_data(std::string_view data, counter_format format);
-/// a + b; unset where it is no 64-bit number.
+/// Returns a + b, or std::nullopt on overflow.
 [[nodiscard]] std::optional<std::int64_t> sum(std::int64_t a, std::int64_t b) noexcept;
 
 }  // namespace zkr::recipes

@@ -28,7 +28,7 @@ std::optional<error> refuse(const operations& client, const double_barrier_optio
   return std::nullopt;
 }
 
-/// `done` on the client's inner strand, or within this call.
+/// `done` runs on the client's inner strand, or inside this call.
 void begin_enter(const operations& client, const double_barrier_options& options, handler<member_node> done,
                  call_options wait) {
   if (auto why = refuse(client, options)) return done(*std::move(why));
@@ -37,7 +37,8 @@ void begin_enter(const operations& client, const double_barrier_options& options
                        [own](const recipes::verdict&) { return *own; });
 }
 
-/// Deletes a member's znode by its unique name. A comparison of the czxid would spare a late copy of its create.
+/// Deletes a member's znode by its unique name. Comparing the czxid would miss a znode from a delayed copy of its
+/// create.
 class abandon_machine final : public recipes::settled_machine {
  public:
   explicit abandon_machine(std::string own) : settled_machine("double_barrier", std::move(own)) {}
@@ -49,10 +50,11 @@ class abandon_machine final : public recipes::settled_machine {
   }
 };
 
-/// Removes a member's node in the background: nobody has to wait for it.
+/// Deletes a member's znode in the background.
 void abandon(const operations& client, const member_node& own) {
   const auto now = client.session();
-  if (now.state == session_state::closed || own.stat.ephemeral_owner != now.id) return;  // it goes with its session
+  // The znode expires with its session.
+  if (now.state == session_state::closed || own.stat.ephemeral_owner != now.id) return;
   recipes::run_machine(client, std::make_unique<abandon_machine>(own.path), [](const result<void>&) {}, {});
 }
 
@@ -70,7 +72,7 @@ void begin_leave(const operations& client, const member_node& own, handler<void>
 
 }  // namespace
 
-// ---- a place inside -------------------------------------------------------------------------------------------------
+// ---- barrier_member -------------------------------------------------------------------------------------------------
 
 struct barrier_member::place {
   operations client;
@@ -109,7 +111,7 @@ void barrier_member::async_leave(handler<void> done, call_options wait) {
   begin_leave(from->client, from->own, recipes::on_handlers(from->client, std::move(done)), std::move(wait));
 }
 
-// ---- the barrier ----------------------------------------------------------------------------------------------------
+// ---- double_barrier -------------------------------------------------------------------------------------------------
 
 double_barrier::double_barrier(operations client, double_barrier_options options)
     : client_(std::move(client)), options_(std::move(options)) {}

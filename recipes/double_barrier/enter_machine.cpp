@@ -13,12 +13,12 @@
 namespace zkr::recipes {
 namespace {
 
-constexpr std::size_t most_check_bytes = 900'000;  // of the 1 MiB that a request may have: some 8,000 members
-constexpr std::size_t bytes_beside_path = 84;      // of a check: its header, the length and version, and a name
+constexpr std::size_t most_check_bytes = 900'000;  // of a request's 1 MiB; enough for about 8,000 members
+constexpr std::size_t bytes_beside_path = 84;      // per check: the header, length, version and a member's name
 constexpr std::string_view member_ending = "-member";
 constexpr std::size_t id_digits = 16;
 
-/// Returns what the names of one member's znodes have in common. Other clients' names say nothing about that.
+/// Returns the suffix that all znodes of one member share. For a name from another library, it returns the whole name.
 std::string_view identity_in(std::string_view name) {
   const auto length = std::min(name.size(), id_digits + member_ending.size());
   return name.ends_with(member_ending) ? name.substr(name.size() - length) : name;
@@ -42,7 +42,7 @@ enter_machine::enter_machine(double_barrier_options options, std::shared_ptr<mem
     : settled_machine("double_barrier", options.path), options_(std::move(options)), own_(std::move(own)) {}
 
 void enter_machine::begin() {
-  // The server may not know yet that a former session is over: its node would count as another member's.
+  // The server may not have expired the previous session yet, and its znode would count as another member.
   if (!own_->path.empty()) discard(own_->path);
   own_->path = join_path(path(), member_name(uuid(), options_.id));
   create();
@@ -59,14 +59,14 @@ void enter_machine::create() {
 }
 
 void enter_machine::on_created(settled<created> made) {
-  if (made.is(errc::node_exists)) return begin();  // its name is nobody else's, but it is not as we make it
+  if (made.is(errc::node_exists)) return begin();  // The name is unique, but that znode is not the one we asked for.
   is_in_ = made || made.error().outcome() == outcome::unknown;
   if (!made) return give_up(made.error());
   own_->stat = made->stat;
   go_on("looking");
 }
 
-// ---- are all in? ----------------------------------------------------------------------------------------------------
+// ---- waiting for the other members ----------------------------------------------------------------------------------
 
 void enter_machine::look() {
   enter("looking");
@@ -86,8 +86,8 @@ void enter_machine::on_ready(settled<stat_t> ready) {
   look_again_ = false;
 }
 
-/// Curator's members may delete `ready` before our next look, so the event has to count. It does not after a loss of the
-/// connection, because a restore can bring back an earlier `ready`.
+/// Curator's members may delete `ready` before our next read, so the event itself opens the barrier. It does not after
+/// a disconnect, because a restore can bring back an earlier `ready`.
 void enter_machine::on_ready_change(watch_event_type what) {
   const bool was_written = what == watch_event_type::created || what == watch_event_type::data_changed;
   was_opened_ = was_opened_ || (was_written && !look_again_);
@@ -138,7 +138,8 @@ void enter_machine::report_same_id(const std::vector<std::string>& others) {
                    "restarted, give each member its own id"));
 }
 
-/// A listing does not show which children are persistent.
+/// Reads the stats of other libraries' members before opening, because a listing does not show which children are
+/// persistent.
 void enter_machine::examine(const std::vector<std::string>& members) {
   go_on("examining");
   unjudged_ = 0;
@@ -167,7 +168,8 @@ void enter_machine::wait() {
   ask(read_node{own_->path, true}, on_own, &enter_machine::on_change);
 }
 
-/// There was a ready before us, and we are too few for another: is it of a round that goes on?
+/// `ready` is older than our znode, and too few members are present to open. Checks whether its round is still in
+/// progress.
 void enter_machine::judge(const std::vector<std::string>& others) {
   go_on("judging");
   unjudged_ = others.size();
@@ -177,7 +179,7 @@ void enter_machine::judge(const std::vector<std::string>& others) {
   }
 }
 
-/// Somebody who was in when ready was written says that its round goes on.
+/// A member whose znode is older than the write of `ready` proves that the round is still in progress.
 void enter_machine::on_other(const std::string& child, settled<stat_t> other) {
   if (other && other->ephemeral_owner == 0) return refuse_child(child);
   if (other && other->czxid < ready_->mzxid) return succeed();
@@ -185,8 +187,9 @@ void enter_machine::on_other(const std::string& child, settled<stat_t> other) {
   if (--unjudged_ == 0) wait();
 }
 
-/// A ready of a former round is written, which makes it younger than all who are in. Only where enough are in at that very
-/// moment: some of those listed may have left since, and others, who came meanwhile, would take it for theirs.
+/// Opens the barrier. An existing `ready` is rewritten, which makes it newer than all members. The transaction checks
+/// that enough members still exist, because some may have left since the listing, and newcomers would mistake `ready`
+/// for theirs.
 void enter_machine::open(const std::vector<std::string>& members) {
   go_on("opening");  // The watch stays, because another member may open the barrier and leave meanwhile.
   const auto checks_in_a_request = most_check_bytes / (options_.path.size() + bytes_beside_path);
@@ -213,7 +216,7 @@ void enter_machine::on_opened(settled<committed> opened) {
   give_up(opened.error());
 }
 
-// ---- the end --------------------------------------------------------------------------------------------------------
+// ---- failing --------------------------------------------------------------------------------------------------------
 
 void enter_machine::give_up(const error& why) {
   blame(own_error(why));

@@ -11,7 +11,7 @@
 
 namespace zkr::recipes {
 
-/// The name of the node that says that all are in.
+/// The name of the znode that signals that all members have entered.
 inline constexpr const char* ready_name = "ready";
 
 /// Returns the name of a member's znode. All znodes of one `id` have the same suffix.
@@ -19,17 +19,16 @@ inline constexpr const char* ready_name = "ready";
 /// Returns the error for a child of the barrier that is not ephemeral.
 [[nodiscard]] error persistent_child(const std::string& path);
 
-/// A member's node.
 struct member_node {
   std::string path;
   stat_t stat;
 };
 
-/// Enters a double barrier: from the creation of a member's node until all are in, or until the node is gone again.
-/// PROTOCOL.md has the table that this class follows.
+/// Enters a double barrier. It creates a member's znode and waits until all members have entered. If it fails or is
+/// cancelled, it deletes the znode. PROTOCOL.md has the state table.
 class enter_machine final : public settled_machine {
  public:
-  /// @param own  has our node, which stays, when the machine succeeds: all are in.
+  /// @param own Receives our znode, which remains after the machine has succeeded.
   enter_machine(double_barrier_options options, std::shared_ptr<member_node> own);
 
  private:
@@ -61,13 +60,13 @@ class enter_machine final : public settled_machine {
 
   const double_barrier_options options_;
   const std::shared_ptr<member_node> own_;
-  bool is_in_ = false;       // our node may be there, and it is for this class to remove it
-  bool waiting_ = false;     // for the watches alone
-  bool look_again_ = false;  // something has changed since the last look
+  bool is_in_ = false;       // our znode may exist, and this machine must delete it on failure
+  bool waiting_ = false;     // only watches are pending
+  bool look_again_ = false;  // something has changed since the last read
   bool was_opened_ = false;  // An event has shown that ready was written after our znode.
   bool has_reported_ = false;
-  std::optional<stat_t> ready_;  // as the last look saw it
-  std::size_t unjudged_ = 0;     // other members
+  std::optional<stat_t> ready_;  // as of the last read
+  std::size_t unjudged_ = 0;     // the other members whose stat has not arrived yet
 };
 
 }  // namespace zkr::recipes

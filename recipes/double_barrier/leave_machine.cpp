@@ -51,7 +51,8 @@ void leave_machine::decide(std::vector<std::string> members) {
     }
     round_ = members;
   }
-  // Who is not of our round has entered since: somebody who has left already may be in again, waiting for us.
+  // Ignore members that have entered since the first listing. One that has left may have entered again, and be waiting
+  // for us.
   std::erase_if(round_, [&](const auto& name) { return !std::binary_search(members.begin(), members.end(), name); });
   if (round_.empty()) return clear();
   const bool we_are_lowest = own_is_there_ && own_name_ < round_.front();
@@ -59,8 +60,8 @@ void leave_machine::decide(std::vector<std::string> members) {
   if (own_is_there_ && !we_are_lowest) remove(remove_node{path()});
 }
 
-/// By a read, whose watch is left only where there is a node. It needs the right to read the node, without which servers tell of
-/// no change either (CVE-2024-23944).
+/// Watches with a read, which sets a watch only if the znode exists. It needs the READ permission, without which
+/// servers send no events either (CVE-2024-23944).
 void leave_machine::watch(const std::string& name) {
   enter("watching");
   const auto changed = [this] {
@@ -75,21 +76,23 @@ void leave_machine::watch(const std::string& name) {
   ask(read_node{join_path(directory_, name), true}, watched, changed);
 }
 
-/// All of our round are gone but us. What we were told by goes before us: a next round cannot begin while we are in.
+/// Called when all other members of our round are gone. `ready` is deleted before our znode, because the next round
+/// cannot begin while our znode exists.
 void leave_machine::clear() {
   enter("clearing");
   if (ready_ && !others_are_there_) {
     commit guarded;
-    if (own_is_there_) guarded.writes.check(path());  // or it may be the ready of a recreated barrier
+    if (own_is_there_) guarded.writes.check(path());  // Otherwise `ready` may belong to a recreated barrier.
     remove_at(guarded.writes, join_path(directory_, ready_name), ready_->version);
     remove(std::move(guarded));
   }
-  // Even if another client has deleted our znode: the reply tells our client to delete it again if a restore brings it back.
+  // Send the deletion even if another client has deleted our znode. The reply makes our client delete it again if a
+  // restore brings it back.
   if (own_is_there_ || !has_removed_own_) remove(remove_node{path()});
   go_on_when_answered();
 }
 
-/// Our node, or ready.
+/// Deletes our znode or `ready`.
 void leave_machine::remove(operation which) {
   ++removing_;
   const bool own = std::holds_alternative<remove_node>(which);

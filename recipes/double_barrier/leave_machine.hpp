@@ -8,11 +8,11 @@
 
 namespace zkr::recipes {
 
-/// Leaves a double barrier: removes a member's node, and waits until those who were in are gone. PROTOCOL.md has the table that
-/// this class follows. It ends at once where it is cancelled: our node is its caller's to remove then.
+/// Leaves a double barrier. It deletes a member's znode, and waits until the members of its round are gone. If it is
+/// cancelled, it ends immediately, and the caller must delete the znode. PROTOCOL.md has the state table.
 class leave_machine final : public settled_machine {
  public:
-  /// @param own_path  our node, of session `owner`.
+  /// @param own_path Our znode, which belongs to the session `owner`.
   leave_machine(std::string own_path, std::int64_t owner);
 
  private:
@@ -32,13 +32,13 @@ class leave_machine final : public settled_machine {
 
   bool first_look_ = true;
   bool has_removed_own_ = false;
-  bool own_is_there_ = true;        // as the last look saw it
-  bool others_are_there_ = false;   // anybody but us, also those whom we do not wait for
-  std::vector<std::string> round_;  // who was in at the first look, without us: whom we wait for
-  std::optional<stat_t> ready_;     // as the last look saw it
-  int removing_ = 0;                // removals that are out
-  bool look_again_ = false;         // once those are answered
-  bool in_doubt_ = false;           // the reply to one was lost
+  bool own_is_there_ = true;        // as of the last listing
+  bool others_are_there_ = false;   // includes members of a later round, for which we do not wait
+  std::vector<std::string> round_;  // the other members of the first listing that we still wait for
+  std::optional<stat_t> ready_;     // as of the last read
+  int removing_ = 0;                // deletions in flight
+  bool look_again_ = false;         // list again once those deletions have completed
+  bool in_doubt_ = false;           // the reply to a deletion was lost
 };
 
 }  // namespace zkr::recipes

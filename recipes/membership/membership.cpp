@@ -16,7 +16,7 @@ member_vector member_listing(const operations& client, member_list all) {
   return std::move(all.members);
 }
 
-/// What a member's node is; or why it cannot be.
+/// Returns the options for a member's znode, or an error if the path or the ID is invalid.
 result<persistent_node_options> node_of(const membership_options& group, const std::string& id, std::string data) {
   if (group.path.empty()) return error(errc::invalid_path, "join", {}, "membership_options::path is not set");
   if (id.empty() || id.find('/') != std::string::npos) {

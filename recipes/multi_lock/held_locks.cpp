@@ -12,12 +12,12 @@ using loss_callback = std::stop_callback<std::function<void()>>;
 }  // namespace
 
 struct held_locks::watched {
-  /// Waits for the verdicts on several releases; the first that is bad is that of all.
+  /// Collects the results of several releases. The first error becomes the overall result.
   class verdicts {
    public:
     verdicts(std::size_t owed, handler<void> done) : owed_(owed), done_(std::move(done)) {}
 
-    /// On the handlers' strand.
+    /// Runs on the client's inner strand.
     void add(result<void> one) {
       if (!one && all_) all_ = std::move(one);
       if (--owed_ == 0) done_(std::move(all_));

@@ -17,7 +17,7 @@ using maybe_locks = maybe<held_locks>;
 
 constexpr std::string_view multi_lock_name = "multi_lock";
 
-/// A handler of any lock's grants as one of grants.
+/// Adapts a handler of plain grants to a lock's own grant type.
 template <typename Held>
 handler<maybe<Held>> as_grant(handler<maybe_grant> done) {
   return [done = std::move(done)](result<maybe<Held>> outcome) mutable {
@@ -30,7 +30,7 @@ handler<maybe<Held>> as_grant(handler<maybe_grant> done) {
 
 using starter = std::function<void(const operations&, queue_patience, handler<maybe_grant>, call_options)>;
 
-/// With one of the functions that begin an acquisition.
+/// Binds a function such as start_mutex() to a lock's options.
 template <typename Options, typename Start>
 starter start_with(Start start, Options lock) {
   return [start, lock = std::move(lock)](const operations& on, queue_patience patience, handler<maybe_grant> done,
@@ -47,7 +47,7 @@ struct multi_lock::part {
   starter start;
 };
 
-/// One run through the locks. All of it happens on the client's inner strand, but for the first step.
+/// Acquires the locks one after the other. Everything except the first step runs on the client's inner strand.
 class multi_lock::acquisition : public std::enable_shared_from_this<acquisition> {
  public:
   acquisition(const multi_lock& of, queue_patience patience)
@@ -91,16 +91,16 @@ class multi_lock::acquisition : public std::enable_shared_from_this<acquisition>
     held_.push_back(**std::move(got));
     if (held_.size() < parts_.size()) return next();
     if (std::all_of(held_.begin(), held_.end(), [](const grant& one) { return one.held(); })) return done_({});
-    give_back();  // one was lost while we waited for another: from the beginning
+    give_back();  // One lock was lost while we waited for another, so start again.
     next();
   }
 
-  /// The last one first.
+  /// Releases the locks in reverse order.
   void give_back() {
     while (!held_.empty()) held_.pop_back();
   }
 
-  /// What was acquired; unset where one of them is another's.
+  /// Returns the acquired locks, or nothing if a try found one of them busy.
   maybe_locks take() {
     if (held_.empty()) return std::nullopt;
     std::vector<std::string> paths;
@@ -108,7 +108,8 @@ class multi_lock::acquisition : public std::enable_shared_from_this<acquisition>
     return held_locks(client_, std::move(paths), std::move(held_));
   }
 
-  /// It has failed, or its wait is over: the one that is waited for is told, and gives back what there is.
+  /// Called after a failure, a timeout or a cancellation. Cancels the pending acquisition, whose handler releases the
+  /// locks.
   error abandon(const error& why) {
     stop_.request_stop();
     const bool of_the_wait = why.code() == errc::timed_out || why.code() == errc::cancelled;
@@ -121,7 +122,7 @@ class multi_lock::acquisition : public std::enable_shared_from_this<acquisition>
   const queue_patience patience_;
   std::stop_source stop_;
   handler<void> done_;
-  std::vector<grant> held_;  // of the first parts
+  std::vector<grant> held_;  // the grants of the first parts, in order
 };
 
 multi_lock::multi_lock(operations client) : client_(std::move(client)), reading_(recipes::keep_reading(client_)) {}

@@ -12,19 +12,19 @@ constexpr std::string_view cohort_name = "mutex";
 
 }  // namespace
 
-/// What is to be done once the mutex is released, in this order.
+/// The work to do after unlocking mutex_, in this order.
 struct cohort::step {
-  std::shared_ptr<tenure> over = nullptr;  // its node is given back
-  handler<void> done = nullptr;            // hears of that, or that there was nothing to give back
-  std::stop_token acquire = {};            // a node is acquired, until this says otherwise
+  std::shared_ptr<tenure> over = nullptr;  // the znode to release
+  handler<void> done = nullptr;            // receives the result of that release, or success if there is none
+  std::stop_token acquire = {};            // if valid, starts an acquisition that this token cancels
   std::list<waiter> failed = {};
-  std::optional<error> why = std::nullopt;  // unset: it is not to be had now
-  waiter next = nullptr;                    // has a turn
+  std::optional<error> why = std::nullopt;  // the error for `failed`; unset if the lock is merely busy
+  waiter next = nullptr;                    // the waiter that gets the lock
   std::shared_ptr<tenure> of = nullptr;
 };
 
 void cohort::acquire(handler<maybe_lock> done, const call_options& wait) {
-  const auto lock = std::make_shared<maybe_lock>();  // given back where the wait is over
+  const auto lock = std::make_shared<maybe_lock>();  // released if the wait has already ended
   const auto who = std::make_shared<handler<maybe_lock>>();
   auto ended = [self = shared_from_this(), who, lock, done = std::move(done)](const result<void>& how) mutable {
     if (how) return done(std::exchange(*lock, std::nullopt));
@@ -53,7 +53,7 @@ void cohort::try_acquire(handler<maybe_lock> done, call_options wait) {
       give_up_ = std::stop_source();
     }
   }
-  if (!free) return done(maybe_lock());  // one of us has it, or is before us
+  if (!free) return done(maybe_lock());  // Another local caller holds the lock, or is ahead of us.
   auto got = [self = shared_from_this(), who = std::make_shared<handler<maybe_lock>>(std::move(done))](
                  result<maybe_lock> lock) { self->on_node(std::move(lock), who); };
   start_mutex(client_, at_, queue_patience::once, std::move(got), std::move(wait));
@@ -79,7 +79,7 @@ void cohort::leave(const waiter& who) {
   give_up.request_stop();
 }
 
-/// @param tried  who asked only whether it is to be had; unset where those who wait want it.
+/// @param tried The caller of try_acquire(), or null if the acquisition was for the waiters.
 void cohort::on_node(result<maybe_lock> got, const waiter& tried) {
   step next;
   {
@@ -124,7 +124,7 @@ void cohort::on_given_back(const std::shared_ptr<tenure>& of, handler<void> done
   perform(std::move(next));
 }
 
-/// Whose turn it is learns of it by himself; the others need not wait until he gives it back.
+/// The current holder learns of the loss from its own grant. The waiters need not wait for its release.
 void cohort::on_lost(const std::shared_ptr<tenure>& of) {
   step next;
   {

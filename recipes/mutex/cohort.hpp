@@ -10,10 +10,10 @@
 
 namespace zkr::recipes {
 
-/// Those who acquire one mutex by the same object: they line up here, and have one contender's node together. Who holds it
-/// passes it on to the next of them, so that up to `mutex_options::cohort` have it in a row.
+/// The callers that acquire a mutex through the same object. They queue locally, and share one contender znode. The
+/// holder passes the lock to the next local waiter, so up to `mutex_options::cohort` of them hold it in a row.
 ///
-/// Its mutex guards everything, and nothing else is called with it. What it gives out keeps it alive.
+/// `mutex_` guards all state, and no other code is called while it is held. The locks that it hands out keep it alive.
 class cohort : public std::enable_shared_from_this<cohort> {
  public:
   cohort(operations client, mutex_options at) : client_(std::move(client)), at_(std::move(at)) {}
@@ -22,10 +22,10 @@ class cohort : public std::enable_shared_from_this<cohort> {
   void try_acquire(handler<maybe_lock> done, call_options wait);
 
  private:
-  /// Shared, because it is known by its address.
+  /// A shared_ptr, because its address identifies the waiter.
   using waiter = std::shared_ptr<handler<maybe_lock>>;
   enum class node { none, wanted, held };
-  /// A node while it is held.
+  /// The shared znode while it holds the lock.
   struct tenure {
     held_lock lock;
     int turns = 0;
@@ -38,7 +38,7 @@ class cohort : public std::enable_shared_from_this<cohort> {
   void on_given_back(const std::shared_ptr<tenure>& of, handler<void> done);
   void on_lost(const std::shared_ptr<tenure>& of);
 
-  // With the mutex held; what is to be done without it comes into `next`.
+  // These require mutex_. They record in `next` the work to do after unlocking it.
   void pass_on(step& next);
   void end_tenure(step& next);
   void want_node(step& next);
@@ -51,8 +51,8 @@ class cohort : public std::enable_shared_from_this<cohort> {
   std::mutex mutex_;  // guards all that follows
   std::list<waiter> waiting_;
   node node_ = node::none;
-  std::shared_ptr<tenure> tenure_;  // while the node is held
-  std::stop_source give_up_;        // of the acquisition that is under way
+  std::shared_ptr<tenure> tenure_;  // set while the znode holds the lock
+  std::stop_source give_up_;        // cancels the acquisition in progress
 };
 
 }  // namespace zkr::recipes

@@ -39,7 +39,7 @@ class lockable_mutex::state {
   void unlock() noexcept {
     if (!lock_.valid()) return;
     watching_.reset();  // waits for the callback if it is running
-    // The lease can have run out before the loss thread has noticed it, for example while the process was paused.
+    // The lease may have expired before the library has noticed it, for example while the process was paused.
     if (!lock_.release()) report_loss();
     lock_ = {};
     leave();
@@ -55,7 +55,7 @@ class lockable_mutex::state {
 
   result<maybe<held_lock>> acquire(std::optional<duration> timeout, duration waited) {
     if (timeout && *timeout <= waited) return mutex_.try_acquire();
-    // A timeout that may be shorter than the round trips to the server must not do worse than no timeout.
+    // Try first, so that a timeout shorter than the round trips to the server still gets a free lock.
     if (timeout && *timeout < std::chrono::milliseconds(100)) {
       if (auto free = mutex_.try_acquire(); !free.has_value() || *free) return free;
     }

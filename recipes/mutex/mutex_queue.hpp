@@ -7,7 +7,8 @@
 
 namespace zkr::recipes {
 
-/// The queue of a mutex: under the names of Curator's InterProcessMutex, each contender in the way of all behind it.
+/// Returns the queue settings of a mutex. It uses the names of Curator's InterProcessMutex, and each contender blocks
+/// all later ones.
 [[nodiscard]] inline queue_settings mutex_queue(const mutex_options& options) {
   queue_settings queue{.recipe = "mutex",
                        .path = options.path,

@@ -53,7 +53,7 @@ void release_machine::list_steps() {
   ask(list_children{reservation_, true}, &release_machine::on_steps, &release_machine::list_steps);
 }
 
-/// With the version, a late copy fails once the owner has used the reservation again.
+/// The deletion checks the version, so a delayed copy fails once the owner has used the reservation again.
 void release_machine::on_steps(settled<child_list> steps) {
   if (steps.is(errc::no_node))
     return unanswered_deletions_ > 0 ? succeed() : fail(not_reserved(path(), reservation_id_));

@@ -15,7 +15,7 @@ class release_machine final : public settled_machine {
  private:
   void begin() override;
   void on_lock_listed(settled<child_list> children);
-  /// Fails, with another error if one of these pads belongs to a call of `reserve` with our ID.
+  /// Fails the call. The error differs if one of these pads belongs to a waiting call of `reserve` with our ID.
   void look_for_waiter(std::vector<std::string> pads);
   void list_steps();
   void on_steps(settled<child_list> steps);

@@ -7,8 +7,8 @@
 #include "recipes/common/queue/queue_machine.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 
-// How the calls for a reservation begin. `done` runs on the client's inner strand, or inside the call. Its value is unset if
-// `patience` is `once` and the call would have to wait.
+// These functions start the calls for a reservation. `done` runs on the client's inner strand, or inside the call. Its
+// value is unset if `patience` is `once` and the call would have to wait.
 namespace zkr::recipes {
 
 void start_reserve(const operations& client, const mutex_options& at, std::string id, duration idle_limit,
@@ -19,8 +19,9 @@ void start_step(const operations& client, const mutex_options& at, std::string i
 /// Returns held_lock::step() for the znode of a holder.
 [[nodiscard]] std::int64_t step_number(std::string_view holder);
 
-/// Raises the `pzxid` of a reservation above its `mzxid`, which tells a waiter that a step has not ended in order. Apache
-/// does that when it deletes the znode of a killed step, but ClickHouse Keeper does it only when it creates a child.
+/// Raises the `pzxid` of a reservation above its `mzxid`, which tells a waiter that a step has not ended cleanly.
+/// Apache ZooKeeper does that when it deletes the znode of a killed step, but ClickHouse Keeper only when it creates a
+/// child.
 [[nodiscard]] transaction mark_of_running_step(const std::string& reservation, const acl_list& acl);
 
 /// The error of a step or a release that does not find its reservation.

@@ -23,7 +23,8 @@ reserve_machine::reserve_machine(queue_settings queue, duration idle_limit) : qu
 
 // ---- joining --------------------------------------------------------------------------------------------------------
 
-/// A waiter may skip its listing on the strength of the three contenders before it. Behind the pads, those are all ours.
+/// A waiter may skip its listing based on the three contenders ahead of it. With the pads, all three belong to this
+/// call, so the next waiter lists the queue and finds the reservation.
 void reserve_machine::join(std::string stem) {
   if (needs_parents_) make_directory(path(), parent_options());
   std::vector<std::string> stems{stem};
@@ -46,7 +47,8 @@ std::string reserve_machine::own_uuid() const {
 
 std::string reserve_machine::key_digits() const { return std::string(keyed_group) + name_.key.substr(0, 6); }
 
-/// A call with our ID may get the reservation far ahead of us. Its conversion deletes its pads.
+/// An earlier call with our ID may get the reservation while we are far back in the queue. That deletes its pads, so
+/// watch one.
 void reserve_machine::watch_call(const std::string& pad) {
   if (std::exchange(watched_call_, pad) == pad) return;
   const auto moved = [this, pad] {
@@ -111,7 +113,8 @@ void reserve_machine::find_position(const std::vector<contender>& queue) {
   queue_machine::find_position(queue);
 }
 
-/// The write stops a deletion that is still on its way, from an earlier release or from a waiter that found it idle.
+/// Takes over an existing reservation with our ID. The write makes a deletion in flight fail, whether that comes from
+/// an earlier release or from a waiter that found the reservation idle.
 void reserve_machine::adopt(const std::string& reservation, const reservation_name& stored) {
   if (stored.idle_limit && (!name_.idle_limit || *stored.idle_limit < *name_.idle_limit)) {
     return leave_with(own_error(errc::invalid_state, "the lock is already reserved for \"" + settings().id +
@@ -170,7 +173,7 @@ void reserve_machine::withdraw() {
   for (auto& pad : std::exchange(pads_, {})) discard(std::move(pad));
 }
 
-/// The names of our znodes are in the reply to the join, so its reaction has to delete them.
+/// The names of our znodes arrive in the reply to the join, so on_joined() has to delete them.
 void reserve_machine::on_cancel() {
   if (!is_in(queue_state::creating)) leave();
 }

@@ -8,11 +8,11 @@
 
 namespace zkr::recipes {
 
-/// Waits in the queue as an ephemeral contender with two *pads* behind it. At its turn, it replaces the three znodes with a
-/// persistent reservation. PROTOCOL.md explains why, and test/models/reservation.pml checks it.
+/// Waits in the queue as an ephemeral contender, followed by two placeholder znodes (*pads*). At its turn, it replaces
+/// the three znodes with a persistent reservation. PROTOCOL.md explains why, and test/models/reservation.pml checks it.
 class reserve_machine final : public queue_machine {
  public:
-  /// The result of a success. Its `number` is the fencing token.
+  /// Emitted on success. Its `number` is the fencing token.
   static constexpr int emit_reserved = emit_taken + 1;
 
   /// @param queue  Its `id` is that of the reservation.

@@ -40,7 +40,7 @@ void step_machine::on_created(settled<created> made) {
   made.is(errc::no_node) ? begin() : queue_machine::on_created(made);
 }
 
-/// The write stops a deletion that is still on its way, which could otherwise take the reservation after this step.
+/// The write makes a deletion in flight fail, which could otherwise delete the reservation after this step.
 void step_machine::on_turn() {
   ZKRECIPES_EXPECT(own_.has_value());
   enter(touching_state);

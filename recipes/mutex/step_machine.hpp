@@ -10,7 +10,7 @@ namespace zkr::recipes {
 /// a child, so the reservation lasts at least as long as the step's lease. See PROTOCOL.md.
 class step_machine final : public queue_machine {
  public:
-  /// @param queue  That of the lock.
+  /// @param queue The settings of the lock's queue.
   step_machine(queue_settings queue, std::string reservation_id);
 
  private:

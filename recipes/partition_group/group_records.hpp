@@ -77,7 +77,7 @@ struct claim_history {
   static constexpr std::size_t most_times = 3;
 
   std::int64_t claims = 0;
-  std::vector<std::int64_t> times_ms = {};  ///< Of the latest claims by the servers' clock, the oldest first.
+  std::vector<std::int64_t> times_ms = {};  ///< The servers' times of the latest claims, oldest first.
 
   void add(std::int64_t time_ms);
 };

@@ -141,7 +141,7 @@ void member_hub::await_end(handler<void> done) {
 }
 
 void member_hub::stop() noexcept {
-  if (client_.session().state == session_state::closed) return;  // already over, or a forked child's copy
+  if (client_.session().state == session_state::closed) return;  // already closed, or a copy in a forked child
   planning_.request_stop();
   std::unique_lock lock(mutex_);
   stopped_ = true;
@@ -150,7 +150,7 @@ void member_hub::stop() noexcept {
   if (member) member->post(cancel{errc::closed});
 }
 
-/// If the settings allow no lease, the member could never own its share, so the others have to get it.
+/// If the settings do not allow a lease, the member could never own its share. It leaves, so that the others get it.
 void member_hub::leave_if_refused(const error& why) {
   if (why.code() != errc::invalid_argument || !verdict_) return;
   verdict_ = why;
@@ -175,7 +175,8 @@ void member_hub::on_joined() {
   std::exchange(joining_, nullptr)(result<void>());
 }
 
-/// The server handles a session's requests in order, so the znode in the planner's election is gone before the member's last one.
+/// Stops the planner. The server handles a session's requests in order, so the planner's election znode is deleted
+/// before the member's last znode.
 void member_hub::on_withdrawing() { planning_.request_stop(); }
 
 void member_hub::on_emit(const emit_action& what) {
@@ -220,7 +221,7 @@ void member_hub::report_standby(int number, bool is_standby) {
   gate_.run([handlers = handlers_, number, is_standby] { handlers->on_standby(number, is_standby); });
 }
 
-/// A standby that is promoted stays one until it has the partition, so that the application keeps its warm state.
+/// A promoted standby remains a standby until it has the partition, so that the application keeps its warm state.
 void member_hub::on_plan(const member_plan& plan) {
   std::erase_if(standby_, [&](int number) {
     const auto is_in = [number](const number_list& all) { return std::binary_search(all.begin(), all.end(), number); };

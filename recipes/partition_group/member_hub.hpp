@@ -25,7 +25,7 @@ class member_hub final : public driver::listener,
   /// With `outlasts_session`, the member also waits for the session of another member with its ID to expire.
   void join(handler<void> done, call_options wait, bool outlasts_session);
   void leave(leave_request how, handler<void> done);
-  /// Calls `done` when the member has left, for whatever reason. Call the function at most once.
+  /// Calls `done` when the member has left, for whatever reason. Call await_end() at most once.
   void await_end(handler<void> done);
   /// Leaves without waiting.
   void stop() noexcept;
@@ -75,7 +75,7 @@ class member_hub final : public driver::listener,
   bool joined_ = false;
   bool stopped_ = false;
   std::optional<result<void>> ended_;
-  std::optional<duration> first_grace_;  ///< Of the first request to leave, which is the one that counts.
+  std::optional<duration> first_grace_;  ///< From the first request to leave. Later requests do not change it.
   std::vector<handler<void>> leaving_;
   handler<void> on_end_;
 };

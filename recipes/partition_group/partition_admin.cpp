@@ -66,8 +66,8 @@ class admin_machine final : public settled_machine {
     });
   }
 
-  /// Every call raises the version of `config`, even if it changes nothing else. That stops the late copies of earlier calls,
-  /// whichever client has made them. An operator that may not write `config` only checks the version.
+  /// Every call raises the version of `config`, even if it changes nothing else. That makes delayed copies of any
+  /// client's earlier calls fail. An operator that may not write `config` only checks the version.
   void set_drained(bool changes = true) {
     transaction writes;
     if (may_write_config_) set_at(writes, paths_ / "config", config_.data, config_.stat.version);

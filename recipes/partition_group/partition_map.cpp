@@ -13,7 +13,8 @@ namespace zkr {
 namespace recipes::partitions {
 namespace {
 
-/// The planner does not change its own result. So if it would move a partition, it has not yet acted on some change.
+/// Planning again does not change a current plan. So if next_plan() would move a partition, the planner has not yet
+/// acted on some change.
 bool is_plan_current(const group_config& config, const std::vector<partition_member>& members,
                      std::map<std::string, member_plan> plans) {
   std::vector<planned_member> stored;

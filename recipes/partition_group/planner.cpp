@@ -63,11 +63,11 @@ class plan_draft {
     std::size_t zone = 0;
     std::int64_t owned = 0;
     std::int64_t quota = 0;
-    std::int64_t backed = 0;  ///< As a standby.
+    std::int64_t backed = 0;  ///< The number of partitions for which the member is a standby.
   };
-  /// How well a standby's zone differs from those of the partition's other members. Lower is better.
+  /// Whether a standby shares its zone with the partition's owner or with another standby. Lower is better.
   enum class overlap : std::uint8_t { none, with_standby, with_owner };
-  /// Orders the candidates for a standby by their load after one more, and equal ones by a hash.
+  /// Orders the candidates for a standby by the load that they would then have. A hash breaks ties.
   using standby_key = std::tuple<double, std::uint64_t, seat>;
 
   part& part_at(int number) { return parts_[static_cast<std::size_t>(number)]; }
@@ -136,7 +136,8 @@ class plan_draft {
     }
   }
 
-  /// Prefers moves to a partition's standby, and moves a partition that was just promoted last.
+  /// Moves partitions away from members that are over their quota. It prefers a move to the partition's standby, and
+  /// moves newly promoted partitions last.
   void move_excess() {
     const auto is_excess = [&](const part& one) { return takes_more(one.owner) && room(one.owner) < 0; };
     for (auto& one : parts_) {
@@ -236,7 +237,7 @@ class plan_draft {
   std::vector<planned_member> members_;
   std::vector<part> parts_;
   std::vector<load> loads_;
-  // These three cover only the members that take more.
+  // These three cover only the members for which takes_more() is true.
   std::set<std::size_t> open_zones_;
   std::set<std::pair<std::int64_t, seat>> by_room_;
   std::set<standby_key> by_backed_;

@@ -28,7 +28,7 @@ class planner_machine final : public group_machine {
   struct stored_plan {
     member_plan plan;
     std::int32_t version = 0;
-    /// A planner with another ACL has created the znode. This planner may delete it, and create it again.
+    /// A planner with another ACL has created the znode, so this planner deletes and recreates it.
     bool is_foreign = false;
   };
   struct absence {
@@ -258,7 +258,7 @@ class planner_machine final : public group_machine {
   bool plans_loaded_ = false;
   bool write_was_forbidden_ = false;  ///< The plans that are being loaded count as foreign.
   bool changed_ = false;
-  bool listed_ = false;  ///< Since the last plan.
+  bool listed_ = false;  ///< The members have been listed since the last plan.
 };
 
 }  // namespace

@@ -15,7 +15,7 @@ namespace zkr::recipes {
 namespace {
 
 constexpr std::int64_t seconds_per_day = 86'400;
-/// Cron takes a change of three hours or more for a correction of the clock, and not for daylight saving time.
+/// Cron treats a change of three hours or more as a clock correction, not as daylight saving time.
 constexpr std::int64_t longest_clock_change = std::int64_t{3} * 3'600;
 /// 29 February falls on every weekday within this time.
 constexpr std::int64_t longest_search = std::int64_t{41} * 366 * seconds_per_day;

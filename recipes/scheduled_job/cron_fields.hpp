@@ -23,7 +23,7 @@ class cron_fields {
   /// The values of a field, one bit each.
   struct field {
     std::uint64_t values = 0;
-    bool star = false;  ///< The field starts with `*`. Cron looks no further, so `*/2` counts too.
+    bool star = false;  ///< The field starts with `*`. Cron checks only that character, so `*/2` counts too.
 
     [[nodiscard]] bool has(std::int64_t value) const noexcept { return (values >> value & 1U) != 0; }
   };

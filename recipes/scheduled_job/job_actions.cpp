@@ -133,7 +133,7 @@ void request_action(const operations& client, const scheduled_job_options& optio
   };
   const auto state = std::make_shared<progress>(
       progress{{.id = options.id.substr(0, longest_job_id), .outcome = job_outcome::registered, .action = which}});
-  // A date in the future would hold the job up, so the earlier clock counts. The date also identifies the request.
+  // A date in the future would delay the job, so the earlier clock is used. The date also identifies the request.
   const auto now = [client, clock = options.clock] { return clock ? clock() : wall_clock_now(client); };
   const auto read_clock = [state, client, now, path = options.path] {
     return [state, client, now, path, asked = now()](job_time server) {

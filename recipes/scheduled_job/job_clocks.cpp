@@ -20,7 +20,7 @@ clock_verdict blame_clock(wrong_clock wrong, const job_clocks& shown, std::strin
                              of_host ? server : host, job_time_text(of_host ? shown.server : shown.host), evidence)};
 }
 
-/// Two clocks that disagree need a third witness. The strongest one comes first.
+/// If two clocks disagree, other evidence has to decide. The strongest evidence is checked first.
 clock_verdict find_wrong_clock(const job_clocks& shown, job_time confirmed, bool is_known_error,
                                std::chrono::milliseconds limit) {
   const bool host_is_behind = confirmed - shown.host > limit;
@@ -60,7 +60,7 @@ wrong_clock which_has_jumped(const job_clocks& before, const job_clocks& after, 
 
 job_time confirmed_time(const job_history& history) {
   if (history.confirmed) return *history.confirmed;
-  const auto& all = history.records;  // of an earlier version
+  const auto& all = history.records;  // A history from an earlier release has no `confirmed`.
   const auto newest = std::find_if(all.begin(), all.end(), [](const job_record& one) { return !one.misdated; });
   return newest == all.end() ? job_time() : newest->started;
 }

@@ -134,8 +134,8 @@ bool covers_firing(const std::vector<firing_range>& ranges, job_time firing) {
                      [&](const auto& one) { return one.first <= firing && firing <= one.last; });
 }
 
-/// If there are too many ranges, two become one. The firings between them can then never run, so the gap is one that has
-/// passed if possible, and the shortest one.
+/// Adds a firing to the ranges. If there are too many, two are merged. The firings between those two can then never
+/// run, so it prefers a gap in the past, and then the shortest one.
 void keep_success(std::vector<firing_range>& ranges, job_time firing, job_time past) {
   if (covers_firing(ranges, firing)) return;
   const auto later = std::find_if(ranges.begin(), ranges.end(), [&](const auto& one) { return one.first > firing; });

@@ -47,7 +47,8 @@ void job_update_machine::on_history(settled<node> found) {
   if (!with_.fence.operations().empty() || std::none_of(stored->records.begin(), stored->records.end(), is_running))
     return write_history(*stored, version);
 
-  // A run is recorded under its lock. If nobody contends for the lock afterwards, the run has died or the version has changed.
+  // A run is recorded under the job's lock. If the lock now has no contender, either the run has died, or the history
+  // has changed and our write will fail.
   ask(list_children{with_.path}, [this, history = *stored, version](settled<child_list> lock) mutable {
     const auto is_contender = [](const std::string& name) { return name.find(mutex_marker) != std::string::npos; };
     if (lock ? std::none_of(lock->names.begin(), lock->names.end(), is_contender) : lock.is(errc::no_node))
@@ -81,7 +82,7 @@ void job_update_machine::on_written(settled<committed> written) {
   enter("verifying");
   ask(read_node{path()}, [this, why = written.error()](settled<node> found) {
     if (found && found->data == written_) return succeed();
-    // Somebody else has written too. The change is applied to that history; the lock's check decides whether it may be.
+    // Another client has written too. Apply the change to its history. The write still checks the lock.
     if (why.code() == errc::bad_version) return on_history(found);
     // After the loss of the lock, the next holder may have written over our write.
     fail(why.code() == errc::ownership_lost ? interruption(why.code(), why.detail()) : why);

@@ -105,7 +105,8 @@ std::int64_t zone_rule::offset_at(std::int64_t instant) const {
   if (standard_ == summer_) return standard_;
   const auto day = std::chrono::floor<std::chrono::days>(std::chrono::sys_seconds(std::chrono::seconds(instant)));
   const auto year = static_cast<int>(std::chrono::year_month_day(day).year());
-  // The latest change decides, and it may belong to a neighbouring year. If summer begins as it ends, it goes on.
+  // The latest change decides, and it may belong to a neighbouring year. If summer time begins at the instant at which
+  // it ends, it continues.
   auto began = std::numeric_limits<std::int64_t>::min();
   auto ended = began;
   for (int one = year - 1; one <= year + 1; ++one) {

@@ -9,10 +9,11 @@
 
 #include "zkrecipes/recipes/kit/sequence.hpp"
 
-// What the names of a semaphore's znodes say, and for how many waiters they show room. PROTOCOL.md has the rules.
+// The information in the names of a semaphore's znodes, and how many waiters fit into the free permits. PROTOCOL.md has
+// the rules.
 namespace zkr::recipes::semaphore_room {
 
-/// A wake-up pays only if at least this many permits are free. Fewer waiters move up as quickly without it.
+/// A wake-up is worthwhile only if at least this many permits are free. Fewer waiters advance as quickly without it.
 inline constexpr std::size_t least_for_wake_up = 4;
 
 /// Returns the part after the UUID in the name of a waiter's lock znode, such as `1of10-lock-`.
@@ -24,8 +25,9 @@ inline constexpr std::size_t least_for_wake_up = 4;
 /// Returns the number of permits that the name of a lease znode shows, if any.
 [[nodiscard]] std::optional<std::int32_t> permits_in(std::string_view lease_name);
 
-/// Returns how many contenders from the front of `queue` can all have their permits beside the existing `leases`.
-/// The count ends at the first contender that is no waiter. List the leases after the queue, so that no holder is missed.
+/// Returns how many contenders from the front of `queue` can all have their permits in addition to the existing
+/// `leases`. The count ends at the first contender for which is_waiter() is false. List the leases after the queue, so
+/// that no holder is missed.
 [[nodiscard]] std::size_t count_fitting(std::span<const contender> queue, std::span<const std::string> leases);
 
 }  // namespace zkr::recipes::semaphore_room

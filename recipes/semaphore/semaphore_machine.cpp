@@ -66,8 +66,8 @@ void semaphore_machine::find_position(const std::vector<contender>& queue) {
   queue_machine::find_position(queue);
 }
 
-/// Goes ahead without the internal lock if there is room for all earlier contenders too. We wait in the queue meanwhile.
-/// A late reply is still right, because earlier contenders only leave, and later ones leave room for us.
+/// Goes ahead without the internal lock if there is room for all earlier contenders too. We wait in the queue
+/// meanwhile. A late reply is still valid, because earlier contenders can only leave, and later ones leave room for us.
 void semaphore_machine::look_for_room(std::span<const contender> up_to_ours) {
   if (semaphore_room::count_fitting(up_to_ours, {}) < up_to_ours.size()) {
     has_waited_ = true;
@@ -109,7 +109,7 @@ void semaphore_machine::request_leases(lasting how_long, const leases_reaction& 
   });
 }
 
-/// The lock guards nothing but the line, so its node is enough. A list behind our leases shows all that are older.
+/// The internal lock only orders the queue, so it needs no grant. A listing after our creates shows all older leases.
 void semaphore_machine::on_turn() {
   ZKRECIPES_EXPECT(own_.has_value());
   enter(taking_leases);
@@ -126,7 +126,7 @@ void semaphore_machine::on_turn() {
   if (lists_after_creates_) return;
   ask_behind(list_children{path()}, &semaphore_machine::on_path_listed);
   ask_behind(list_children{directory_}, [this](settled<child_list> children) {
-    lists_after_creates_ = leases_.size() < count_;  // one of them has to be sent again
+    lists_after_creates_ = leases_.size() < count_;  // a create has to be resent
     if (!lists_after_creates_ && has_to_wait(children)) watch_leases();
   });
 }
@@ -163,7 +163,8 @@ void semaphore_machine::watch_leases() {
   ask(list_children{directory_, true}, counted, &semaphore_machine::list_leases);
 }
 
-/// The permits are ours where the last of our leases is among the first lowest_limit(). @return false where it has gone on.
+/// We get the permits if our last lease is among the first lowest_limit(). Returns true if we must wait, and false if
+/// this function has already started the next step.
 bool semaphore_machine::has_to_wait(settled<child_list> children) {
   const auto place = children ? place_among(*children) : 0;
   const auto unnumbered = std::find_if(leases_.begin(), leases_.end(), [](const auto& one) {
@@ -199,7 +200,7 @@ bool semaphore_machine::has_to_wait(settled<child_list> children) {
 /// Returns the position of our last lease, counted from 1, or 0 if one of our leases is missing.
 std::int32_t semaphore_machine::place_among(const child_list& children) {
   auto all = sort_contenders(children.names, {std::string(lease_marker)});
-  auto before_or_ours = static_cast<std::int32_t>(all.unknown.size());  // whoever made them may count them too
+  auto before_or_ours = static_cast<std::int32_t>(all.unknown.size());  // Their creators may count them as leases too.
   constexpr auto meaning = "the znode's name is not that of a lease; the znode uses up one permit and is not deleted";
   for (auto& one : no_leases_.news(std::move(all.unknown), recipe_name, directory_, meaning)) report(std::move(one));
 
@@ -209,7 +210,7 @@ std::int32_t semaphore_machine::place_among(const child_list& children) {
     auto path = join_path(directory_, one.name);
     const bool known = leases_.contains(path);
     if (!known && stems_.contains(one.name.substr(0, one.name.rfind(lease_marker) + lease_marker.size()))) {
-      discard(std::move(path));  // a lost create of ours came true after all
+      discard(std::move(path));  // A create whose reply was lost has been applied after all.
       continue;
     }
     ++before_or_ours;
@@ -252,10 +253,10 @@ bool semaphore_machine::leaves_room_for_overtaken(const child_list& children) co
   return semaphore_room::count_fitting(overtaken_waiters_, leases) == overtaken_waiters_.size();
 }
 
-/// Only the front of the queue moves up by itself, so a contender there wakes the others.
+/// Only the front of the queue advances by itself, so a contender there wakes the others.
 void semaphore_machine::wake_others_if_due(std::ptrdiff_t free_permits) {
   const auto* const local = sharers();
-  const bool joins_blindly = local != nullptr && local->count > settings().lists_up_to;  // without a look for room
+  const bool joins_blindly = local != nullptr && local->count > settings().lists_up_to;  // without checking for room
   const bool is_worth_it = free_permits >= static_cast<std::ptrdiff_t>(semaphore_room::least_for_wake_up);
   if (is_near_front_ && (has_waited_ || joins_blindly) && is_worth_it) act(emit_action{.what = emit_notice});
 }
@@ -276,7 +277,7 @@ void semaphore_machine::check_turn() {
   });
 }
 
-/// The lock goes to the next in line.
+/// Passes the internal lock to the next contender.
 void semaphore_machine::on_grant_given() {
   discard(std::exchange(own_, std::nullopt)->path);
   keep_warm(false);

@@ -20,7 +20,7 @@ namespace zkr::recipes {
 /// PROTOCOL.md has the table that this class follows.
 class semaphore_machine final : public queue_machine {
  public:
-  /// What stands before the number in the names of both directories (Curator's InterProcessSemaphoreV2).
+  /// The text before the sequence number in the two directories, as in Curator's InterProcessSemaphoreV2.
   static constexpr std::string_view lock_marker = "lock-";
   static constexpr std::string_view lease_marker = recipes::lease_marker;
 
@@ -57,10 +57,10 @@ class semaphore_machine final : public queue_machine {
 
   const std::int32_t permits_;
   const std::size_t count_;
-  const std::string directory_;  // of the leases
+  const std::string directory_;  // the parent of the leases
   name_reports no_leases_;
-  std::set<std::string, std::less<>> stems_;    // of our leases' names
-  std::map<std::string, std::int64_t> leases_;  // path and czxid of those that are there
+  std::set<std::string, std::less<>> stems_;    // our leases' names without their sequence numbers
+  std::map<std::string, std::int64_t> leases_;  // the czxids of our existing leases, by path
   try_listings lease_tries_;
   std::vector<contender> overtaken_waiters_;  // Those that a try-lock has passed.
   bool has_overtaken_ = false;                // We have gone ahead without the internal lock.

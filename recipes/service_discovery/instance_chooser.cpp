@@ -15,7 +15,7 @@ const discovered_instance* instance_chooser::choose(const std::vector<discovered
 
   const auto* chosen = usable[random % usable.size()];
   if (options_.strategy != provider_strategy::random && !last_.empty()) {
-    // By name, not by position: who comes or goes shifts nobody's turn.
+    // Search by name instead of by index, so that joins and leaves do not shift the rotation.
     const auto next = std::find_if(usable.begin(), usable.end(), [&](const auto* one) {
       return options_.strategy == provider_strategy::sticky ? one->node == last_ : one->node > last_;
     });
@@ -33,7 +33,7 @@ void instance_chooser::failed(const discovered_instance& which, time_point now) 
   if (options_.down_time <= duration::zero()) return;
   auto& mark = failures_[{which.node, which.czxid}];
   if (mark.until <= now) mark = {};
-  if (mark.count >= options_.failure_threshold) return;  // down already: that is not prolonged
+  if (mark.count >= options_.failure_threshold) return;  // Further failures do not extend the down time.
   ++mark.count;
   if (mark.count == 1 || mark.count == options_.failure_threshold) mark.until = deadline_after(now, options_.down_time);
 }

@@ -10,10 +10,10 @@ namespace zkr::recipes {
 
 inline constexpr std::string_view service_recipe = "service_discovery";
 
-/// A node's instance, or why it is none: the error names the path.
+/// Parses an instance's znode. An error names its path.
 [[nodiscard]] result<discovered_instance> instance_of(const std::string& directory, const member& node);
 
-/// Makes instances of a service's nodes.
+/// Parses the znodes of a service's instances.
 class instance_reader : public member_reader<discovered_instance> {
  public:
   instance_reader(operations client, std::string directory);

@@ -22,7 +22,7 @@ using name_vector = std::vector<std::string>;
 
 constexpr auto discovery_recipe = recipes::service_recipe;
 
-/// The path of a node of this name; or why there cannot be one.
+/// Returns the path of a child, or an error if the directory or the name is invalid.
 result<std::string> child_of(const std::string& directory, const std::string& name) {
   if (directory.empty())
     return error(errc::invalid_path, discovery_recipe, {}, "service_discovery_options::base_path is not set");
@@ -41,7 +41,7 @@ result<std::string> path_of(const service_discovery_options& options, const std:
   return directory ? child_of(*directory, id) : std::move(directory);
 }
 
-/// Completes the instance. @return its node, or why there cannot be one.
+/// Fills in the instance's defaults, and returns the options for its znode, or an error.
 result<persistent_node_options> node_of(const operations& client, const service_discovery_options& options,
                                         service_instance& instance) {
   if (instance.id.empty()) instance.id = recipes::random_uuid(client);
@@ -113,7 +113,7 @@ std::optional<error> why_refuse(const service_provider_options& options) {
   return std::nullopt;
 }
 
-/// `done` on the client's inner strand, or within this call.
+/// `done` runs on the client's inner strand, or inside this call.
 void begin_provider(const operations& client, const result<std::string>& directory,
                     const service_provider_options& options, handler<service_provider> done, call_options wait) {
   if (!directory) return done(directory.error());
@@ -130,7 +130,7 @@ void begin_provider(const operations& client, const result<std::string>& directo
 
 }  // namespace
 
-// ---- a registration -------------------------------------------------------------------------------------------------
+// ---- service_registration -------------------------------------------------------------------------------------------
 
 service_registration::service_registration(registration kept, service_instance instance) noexcept
     : registration(std::move(kept)), instance_(std::move(instance)) {}
@@ -156,7 +156,7 @@ void service_registration::async_update(service_instance changed, handler<void> 
   async_set_data(*std::move(text), std::move(done), std::move(wait));
 }
 
-// ---- the services ---------------------------------------------------------------------------------------------------
+// ---- service_discovery ----------------------------------------------------------------------------------------------
 
 service_discovery::service_discovery(operations client, service_discovery_options options)
     : client_(std::move(client)), options_(std::move(options)) {}

@@ -14,7 +14,7 @@
 namespace zkr {
 namespace {
 
-using ordered_json = nlohmann::ordered_json;  // as Jackson writes it; a payload's @class stays where it was
+using ordered_json = nlohmann::ordered_json;  // Keeps Jackson's field order, including a payload's @class.
 
 constexpr int deepest = 200;
 
@@ -24,7 +24,7 @@ constexpr std::array<std::pair<service_type, std::string_view>, 4> types = {
      {service_type::fixed, "STATIC"},
      {service_type::dynamic_sequential, "DYNAMIC_SEQUENTIAL"}}};
 
-/// Asked before it is parsed: what is written and compared by recursion would overflow the stack.
+/// Checks the nesting before parsing, because writing and comparing a deep document would overflow the stack.
 bool too_deep(std::string_view text, int limit) {
   int depth = 0;
   bool in_string = false;
@@ -44,7 +44,7 @@ bool too_deep(std::string_view text, int limit) {
   return false;
 }
 
-/// Unset: no JSON.
+/// Returns std::nullopt if the text is not JSON, or is nested too deeply.
 std::optional<ordered_json> parse(std::string_view text, int max_depth) {
   if (too_deep(text, max_depth)) return std::nullopt;
   auto all = ordered_json::parse(text, nullptr, false);
@@ -52,7 +52,7 @@ std::optional<ordered_json> parse(std::string_view text, int max_depth) {
   return std::make_optional(std::move(all));
 }
 
-/// Calls `part(text, is_variable)` for each part. False: braces do not match.
+/// Calls `part(text, is_variable)` for each part of a URI template. Returns false if the braces do not match.
 template <typename Part>
 bool for_each_part(std::string_view spec, Part part) {
   while (!spec.empty()) {
@@ -74,7 +74,7 @@ ordered_json or_null(const std::optional<T>& value) {
 
 ordered_json text_or_null(const std::string& text) { return text.empty() ? ordered_json(nullptr) : ordered_json(text); }
 
-/// Text that is not UTF-8 is written with the characters that stand for that, rather than thrown at the caller.
+/// Replaces invalid UTF-8 with U+FFFD instead of throwing.
 std::string as_text(const ordered_json& what) {
   return what.dump(-1, ' ', false, ordered_json::error_handler_t::replace);
 }
@@ -84,13 +84,13 @@ error no_instance(std::string_view why) {
                "invalid service instance JSON: " + std::string(why));
 }
 
-/// A member that is there and not null.
+/// Returns a field, or nullptr if it is missing or null.
 const ordered_json* present(const ordered_json& of, const char* name) {
   const auto found = of.find(name);
   return found == of.end() || found->is_null() ? nullptr : &*found;
 }
 
-/// Takes a member over where it is present. False: it is of another kind.
+/// Copies a field into `into`, unless it is missing or null. Returns false if it has the wrong type.
 bool take(const ordered_json& of, const char* name, std::string& into) {
   const auto* found = present(of, name);
   if (found == nullptr) return true;

@@ -12,19 +12,19 @@
 
 namespace zkr::recipes {
 
-/// A view of a service's directory, and the instances made of it: once for each of its states, by who looks first.
+/// Follows a service's directory. The instance list is built lazily, once for each snapshot.
 class service_watch {
  public:
   service_watch(const operations& client, const std::string& directory,
                 unique_function<void(const service_change&)> handler);
 
-  /// As of member_watch.
+  /// See member_watch::when_read().
   void when_read(handler<void> done) const { members_.when_read(std::move(done)); }
   /// Never null.
   [[nodiscard]] std::shared_ptr<const service_list> now() const;
 
  private:
-  const std::shared_ptr<instance_reader> reader_;  // the handler has it too
+  const std::shared_ptr<instance_reader> reader_;  // shared with the handler
   const member_watch members_;
 
   struct built_list {
@@ -35,7 +35,7 @@ class service_watch {
   mutable zkr::detail::process_local<built_list> built_;
 };
 
-/// What a service_provider is.
+/// The state of a service_provider.
 struct provider_state {
   provider_state(const operations& on, const std::string& directory, service_provider_options given)
       : client(on), watch(on, directory, {}), options(given) {}

@@ -10,9 +10,10 @@ std::string shared_mutex_machine::own_uuid() const {
   return own_marker() == writer_marker ? announcing_uuid() : uuid();
 }
 
-/// The reader's node takes the place of the writer's, under the same number: nobody sees none of them, or comes in between.
+/// One transaction replaces the writer's znode with a reader's that has the same sequence number. No other client can
+/// see neither znode, or get in between.
 void shared_mutex_machine::on_downgrade() {
-  if (!reader_.empty()) return;  // one answer is for all who asked
+  if (!reader_.empty()) return;  // The pending result serves all callers.
   if (!holds_grant()) {
     return act(emit_action{.what = emit_downgraded, .problem = error(errc::ownership_lost, "downgrade", path())});
   }
@@ -23,7 +24,7 @@ void shared_mutex_machine::on_downgrade() {
   enter("downgrading");
   act(suspend_check{});
   transaction writes;
-  // The next in line sees this write instead of the deletion, and therefore lists the queue.
+  // The next contender sees this write instead of the deletion, and therefore lists the queue.
   if (announces_itself(name)) writes.set(own_->path, settings().id);
   writes.remove(own_->path).create(reader_, settings().id, {.mode = create_mode::ephemeral, .acl = settings().acl});
   commit_once(std::move(writes), &shared_mutex_machine::on_changed);
@@ -45,7 +46,7 @@ void shared_mutex_machine::on_changed(settled<committed> changed) {
   act(emit_action{.what = emit_downgraded, .problem = changed ? std::nullopt : std::optional(changed.error())});
 }
 
-// During a downgrade its answer says which node is to be removed.
+// During a downgrade, wait for its reply, which shows which of the two znodes to delete.
 void shared_mutex_machine::on_cancel() {
   if (reader_.empty()) queue_machine::on_cancel();
 }

@@ -8,8 +8,8 @@
 
 namespace zkr::recipes {
 
-/// One contender of a shared mutex: the queue's machine, and a writer's way to a reader while it holds the lock.
-/// PROTOCOL.md has the table that this class follows.
+/// One contender of a shared mutex. It adds to queue_machine the downgrade from a write lock to a read lock.
+/// PROTOCOL.md has the state table.
 class shared_mutex_machine final : public queue_machine {
  public:
   using queue_machine::queue_machine;
@@ -21,7 +21,7 @@ class shared_mutex_machine final : public queue_machine {
   void on_grant_ended() override;
   void on_changed(settled<committed> changed);
 
-  std::string reader_;  // during a downgrade: the node that takes the writer's place
+  std::string reader_;  // during a downgrade, the path of the znode that replaces the writer's
 };
 
 }  // namespace zkr::recipes

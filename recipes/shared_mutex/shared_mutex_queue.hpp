@@ -8,7 +8,7 @@ namespace zkr::recipes {
 
 enum class lock_mode { exclusive, shared };
 
-/// The queue of a shared mutex: readers pass readers.
+/// Returns the queue settings of a shared mutex, in which readers do not block each other.
 [[nodiscard]] inline queue_settings shared_mutex_queue(const shared_mutex_options& options, lock_mode mode) {
   queue_settings queue{.recipe = "shared_mutex",
                        .path = options.path,

@@ -6,7 +6,7 @@ namespace zkr {
 namespace {
 
 recipes::cache_settings settings_of(tree_cache_options options) {
-  // By a watch for the whole tree, servers would tell of what is left out, too.
+  // A recursive watch would also report changes to the excluded znodes.
   const bool all = options.max_depth == tree_cache_options().max_depth && options.exclude.empty();
   return {.recipe = "tree_cache",
           .path = std::move(options.path),

@@ -9,7 +9,8 @@ namespace {
 constexpr std::size_t sequence_digits = 10;
 constexpr std::size_t most_tasks_in_a_round = 1000;
 
-/// Takes the next task from the head. Only a worker itself knows whether it should take a last attempt, so that ends the round.
+/// Takes the next task from the head. A last attempt ends the round, because only a worker itself knows whether it
+/// should take one.
 std::optional<entry> next_assignable(head& first, std::int64_t end, const work_queue_options& options) {
   if (first.retries.empty()) return first.next < end ? std::optional(entry{first.next++, 0}) : std::nullopt;
   const auto retry = first.retries.front();
@@ -30,7 +31,8 @@ std::string_view take_note(std::string_view& notes) {
 
 }  // namespace
 
-// After the end of the counter of `workers`, a number can have a minus sign, which would change the order of the line.
+// Once the sequence counter of `workers` has overflowed, a number can have a minus sign, which would change the order
+// of the line.
 std::string place_name::prefix() const {
   const std::string key(worker_key(worker));
   const auto number = worker.substr(key.size() + 1);
@@ -68,7 +70,8 @@ std::vector<assignment> assign_tasks(const queue_setup& setup, const std::vector
   return all;
 }
 
-// The sweeper looks only when a worker leaves, so it would miss an assignment for a worker that has left before.
+// The transaction checks that each worker still exists. The sweeper runs only when a worker leaves, so it would miss an
+// assignment for a worker that has already left.
 void add_assignments(transaction& writes, const queue_setup& setup, const std::vector<assignment>& all) {
   for (auto one = all.rbegin(); one != all.rend(); ++one) {
     writes.check(one->worker);

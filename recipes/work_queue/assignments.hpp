@@ -8,7 +8,7 @@
 
 #include "recipes/work_queue/task_machine.hpp"
 
-// The line of workers. PROTOCOL.md describes its znodes.
+// The line of idle workers. A *place* is a worker's entry in it. PROTOCOL.md describes the znodes.
 namespace zkr::recipes::tasks {
 
 /// The name of a child of `idle`, without its sequence number.
@@ -25,15 +25,15 @@ struct place_name {
 /// An assignment has the even serial of its place, and a claim has an odd one. That does not hold for workers of earlier releases.
 [[nodiscard]] inline bool is_assignment(const claim_name& own) { return own.serial % 2 == 0; }
 
-/// The tasks that are set aside for one place. Their names count only the earlier attempts.
+/// The tasks that are reserved for one place. Their names count only the earlier attempts.
 struct assignment {
-  std::string place;   ///< Its path.
+  std::string place;   ///< The place's path.
   std::string worker;  ///< The path of its owner's znode.
   std::vector<claim_name> tasks;
 };
 
-/// Assigns tasks to the places of a line, and advances the head past them. It leaves out the place at `position`, which serves
-/// the line, and the first place, which may be paused.
+/// Assigns tasks to the places of a line, and advances the head past them. It skips the caller's own place at
+/// `position`, and the first place, whose worker may be paused.
 /// @param end The tail.
 /// @param claims How many claims share the transaction.
 [[nodiscard]] std::vector<assignment> assign_tasks(const queue_setup& setup, const std::vector<std::string>& line,
@@ -43,13 +43,15 @@ struct assignment {
 /// Adds the writes that create the assignments and delete their places.
 void add_assignments(transaction& writes, const queue_setup& setup, const std::vector<assignment>& all);
 
-// A listing of `taken` grows with the tasks that all workers hold. If they hold many, the data of `workers` therefore has a *note*
-// of each worker's latest assignments. A note is only a hint: an accept fails if it is wrong, and a worker without one lists `taken`.
+// A listing of `taken` grows with the tasks that all workers hold. If they hold many, the data of `workers` therefore
+// has a *note* of each worker's latest assignments. A note is only a hint. Accepting fails if the note is wrong, and a
+// worker without a note lists `taken`.
 
 [[nodiscard]] inline bool needs_notes(std::size_t taken_count) { return taken_count > 100; }
 /// Returns the notes of a round, followed by as many of the other workers' `earlier` notes as fit.
 [[nodiscard]] std::string add_notes(const std::vector<assignment>& round, std::string_view earlier);
-/// Returns the assignments of a place, if they have a note. @param worker The name of the owner's znode.
+/// Returns the assignments of a place, if they have a note.
+/// @param worker The name of the owner's znode.
 [[nodiscard]] std::vector<claim_name> find_note(std::string_view notes, std::string_view worker, std::uint64_t serial);
 
 }  // namespace zkr::recipes::tasks

@@ -29,7 +29,7 @@ struct claim_record {
   std::shared_ptr<worker_state> worker = nullptr;
 };
 
-/// Whether a task has reached the application. The handler of its take and a closing client race to end `pending`.
+/// Whether a task has reached the application. The handler of its take and a closing client race to change `pending`.
 enum class handover : std::uint8_t { pending, received, withdrawn };
 
 /// Connects a claimed_task to its machine.

@@ -30,16 +30,16 @@ class claim_delivery : public worker_registration {
   /// the claims are delivered, or `on_failed` gets the error of `written_`.
   void read_ahead(std::size_t count, std::function<void(const error&)> on_failed);
   void count_reply();
-  /// Delivers the claims if the first one exists.
+  /// After a lost reply, delivers the claims if the first one exists.
   void resolve_claims();
   void claimed_nothing();
 
   void forget_session() override;
   void on_end() override;
 
-  result<stat_t> written_ = error(errc::no_node);  ///< A znode that the transaction has written.
-  time_point written_at_;                          ///< When it was sent, or answered with success.
-  std::vector<assignment> assigned_;               ///< What it assigns to other workers.
+  result<stat_t> written_ = error(errc::no_node);  ///< The stat of a znode that the transaction has written.
+  time_point written_at_;                          ///< When the transaction was sent, or when it succeeded.
+  std::vector<assignment> assigned_;               ///< What the transaction assigns to other workers.
 
  private:
   [[nodiscard]] std::string path_of(const claim_record& one) const { return at().taken + '/' + one.name.text(); }

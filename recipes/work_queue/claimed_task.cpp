@@ -12,7 +12,7 @@ namespace {
 
 constexpr int emit_task_finished = 1;
 
-/// One call of finish(). It answers by itself if the machine has ended, and therefore drops the message.
+/// One call of finish(). If the machine has ended and drops the message, the destructor completes the call.
 struct finish_call {
   finish_call(transaction what, handler<void> to, std::string of)
       : writes(std::move(what)), done(std::move(to)), claim(std::move(of)) {}
@@ -102,7 +102,7 @@ class claim_holder_machine final : public task_machine {
     service_->finishes().add({claim_path_, link_->claim.name.task.id, session_id(), link_->receiver});
   }
 
-  /// A transaction of its own shows whether this task was the reason for a rejection.
+  /// If the shared transaction was rejected, the task is finished in its own one, which shows whether it was the cause.
   void on_shared(shared_outcome what) {
     if (!finishing_) return;
     if (what == shared_outcome::applied) return finished();
@@ -114,8 +114,9 @@ class claim_holder_machine final : public task_machine {
                [this] { resolve(); });
   }
 
-  /// While the worker's znode exists, only this machine deletes the claim.
-  /// @param rejection That of a retry, whose reason may be that the servers have applied the lost attempt in the meantime.
+  /// Finds out whether the finish was applied. While the worker's znode exists, only this machine deletes the claim.
+  /// @param rejection The error of a retry. Its cause may be that the servers have applied the lost attempt in the
+  /// meantime.
   void resolve(const std::optional<error>& rejection = std::nullopt) {
     finishing_->lost_a_reply = true;
     fence_off();
@@ -159,7 +160,7 @@ class claim_holder_machine final : public task_machine {
     answer_later(call, std::move(verdict));
   }
 
-  /// For the caller, `ownership_lost` means that the claim has ended.
+  /// For the caller, `ownership_lost` means that the claim has ended, so a failed `only_while` gets another code.
   [[nodiscard]] error as_error_of_writes(const error& why) const {
     if (why.code() != errc::ownership_lost || why.path() == claim_path_) return why;
     error own(errc::bad_version, "finish", why.path(),

@@ -28,12 +28,13 @@ class failure_record {
   [[nodiscard]] bool has_failed_latest() const noexcept { return failures_ > 0; }
   /// Returns true if this worker should not take a retry while other workers may want it.
   [[nodiscard]] bool is_for_others(const entry& retry) const;
-  /// Returns true if it may take one such retry all the same, to find out whether it has recovered.
+  /// Returns true if the worker may take one such retry anyway, to find out whether it has recovered.
   [[nodiscard]] bool may_probe(const entry& retry, time_point now) const;
-  /// Notes a read of the head. @return true if it has a retry for others, and they may still come for it.
+  /// Records a read of the head. Returns true if the head has a retry that is left to other workers, and they may still
+  /// take it.
   /// @param only_tries Whether one of the worker's calls does not wait for a task.
   [[nodiscard]] bool waits_for_others(const head& seen, const sighting& others, bool only_tries, time_point now);
-  /// Starts that wait again, because the others may not have been able to reach the servers.
+  /// Restarts the wait for other workers, because they may not have been able to reach the servers.
   void restart_wait() { quiet_since_.reset(); }
 
  private:
@@ -41,9 +42,9 @@ class failure_record {
   std::int64_t failures_ = 0;  // Since the latest finish.
   bool has_finished_ = false;
   time_point failed_at_ = time_point::min();
-  std::set<std::int64_t> next_is_last_;  // The tasks whose last attempt but one has failed here.
+  std::set<std::int64_t> next_is_last_;  // The tasks whose second-to-last attempt has failed here.
 
-  std::optional<time_point> quiet_since_;  // Since then, no other worker has shown itself.
+  std::optional<time_point> quiet_since_;  // No other worker has been seen active since then.
   std::optional<time_point> none_since_;   // Since then, the head has had no retry for others.
   std::int64_t tasks_gone_ = 0;
 };

@@ -9,7 +9,7 @@ bool head_claims::all_wait() const {
   return std::all_of(waiting_.begin(), waiting_.end(), [](const auto& call) { return call->waits; });
 }
 
-// ---- looking ----
+// ---- reading the head and the tail
 
 void head_claims::look(bool watch) {
   begin_step("looking");
@@ -30,13 +30,14 @@ void head_claims::look(bool watch) {
   read_end(1, watch, &head_claims::on_ends);
 }
 
-/// The read shares a request with those that are next to it.
+/// Checks whether the line is long. The read is batched with its neighbours into one request.
 void head_claims::check_line() {
   ask(read_node{.path = at().idle, .is_small = true},
       [this](settled<node> line) { is_crowded_ = line && std::cmp_greater_equal(line->stat.num_children, crowd); });
 }
 
-/// With a backlog and no competitor, a look would show what this worker has written itself. Retries always get a look.
+/// With a backlog and no competitor, reading the head would only show this worker's own write. It is always read if it
+/// has retries.
 bool head_claims::can_claim_without_look() const {
   return known_ && !has_competitor_ && is_still_on(read_on_) && known_->first.retries.empty() &&
          known_->first.next + static_cast<std::int64_t>(std::max<std::size_t>(wanted(), 1)) <= known_->end;
@@ -102,8 +103,8 @@ void head_claims::take_from(queue_ends ends, bool defers) {
   has_claims ? claim(std::move(ends)) : on_nothing_ready(defers);
 }
 
-/// Plans the claims, and advances the head past them. A last attempt is claimed alone, so that a task that crashes its worker
-/// makes no dead letters of the tasks that would be taken with it.
+/// Plans the claims, and advances the head past them. A last attempt is claimed alone, so that a task that crashes its
+/// worker does not turn the other tasks of its batch into dead letters.
 void head_claims::choose(queue_ends& ends, bool defers) {
   plan_claims();
   auto most = wanted();
@@ -157,7 +158,8 @@ void head_claims::claim(queue_ends advanced) {
   const bool may_serve = turn_ != turn::waiting && !serves_alone_;
   if (may_serve) assigned_ = assign_tasks(*setup_, line_, position_, advanced.first, advanced.end, claim_count());
   transaction writes;
-  writes.check(worker_path());  // It is older than the read of the head, so the queue is still the same.
+  // The worker's znode predates the read of the head, so this proves that the queue was not recreated.
+  writes.check(worker_path());
   const auto head_result = set_at(writes, at().taken, advanced.first.text(), advanced.version);
   create_claims(writes);
   const bool serves_line = may_serve && serve_line(writes);
@@ -175,12 +177,12 @@ void head_claims::claim(queue_ends advanced) {
                known_.reset();
                resolve_claims();
              });
-  // A competitor may make many reads useless.
+  // Read many tasks ahead only without a competitor, which could make the claim fail.
   read_ahead(claim_count() == 1 || !has_competitor_ ? claim_count() : 0,
              [this, serves_line](const error& why) { on_claim_failed(why, serves_line); });
 }
 
-/// Adds the writes that concern other workers. @return false if there are none.
+/// Adds the writes that concern other workers. Returns false if there are none.
 bool head_claims::serve_line(transaction& writes) const {
   const auto before = writes.operations().size();
   add_assignments(writes, *setup_, assigned_);

@@ -13,13 +13,13 @@ class head_claims : public claim_delivery {
  protected:
   using claim_delivery::claim_delivery;
 
-  /// A worker does not race against a line of this length, but joins it.
+  /// If the line has at least this many workers, a worker joins it instead of racing for tasks.
   static constexpr std::size_t crowd = 6;
 
   /// The head and the tail.
   struct queue_ends {
     head first;
-    std::int32_t version = 0;  ///< Of the head.
+    std::int32_t version = 0;  ///< The head's version.
     std::int64_t end = 0;
 
     [[nodiscard]] bool has_ready_task() const { return !first.retries.empty() || first.next < end; }
@@ -42,7 +42,7 @@ class head_claims : public claim_delivery {
   void on_reconnected() override;
 
   queue_ends seen_;              ///< As last read.
-  std::size_t taken_count_ = 0;  ///< The children of `taken`, as last seen.
+  std::size_t taken_count_ = 0;  ///< The number of children of `taken`, as last seen.
   bool saw_nothing_ = false;     ///< No task was ready, and no watch has fired since.
   bool is_crowded_ = false;
   bool is_heir_ = false;  ///< The predecessor has made this worker the first, so it has not listed the line.
@@ -66,9 +66,10 @@ class head_claims : public claim_delivery {
   std::optional<queue_ends> known_;   // The head as this worker's latest claim has left it, and the tail before that.
   std::array<bool, 2> watches_ = {};  // On the head, and on the tail.
   int conflicts_ = 0;
-  const std::shared_ptr<bool> is_sweeping_ = std::make_shared<bool>(false);  // For calls that do not wait.
+  // A sweep is running for calls that do not wait.
+  const std::shared_ptr<bool> is_sweeping_ = std::make_shared<bool>(false);
   bool has_competitor_ = false;  // Another client has written the head after this worker's latest claim.
-  bool serves_alone_ = false;    // Until this worker leaves the line.
+  bool serves_alone_ = false;    // Serves no other place until this worker leaves the line.
   bool defers_retries_ = false;  // A timer runs until the next read of the head.
   bool has_warned_of_counter_ = false;
 };

@@ -39,7 +39,7 @@ class status_machine final : public reading_machine<work_queue_status> {
   void begin() override {
     enter("reading");
     unread_ = 0;
-    count(at().taken, value_.running, &head_);  // before the tail, which therefore is not behind it
+    count(at().taken, value_.running, &head_);  // Read the head first, so that it cannot be ahead of the tail.
     count(at().tasks, value_.stored, &tail_);
     count(at().later, value_.delayed);
     count(at().dead, value_.dead);
@@ -222,7 +222,8 @@ class dead_letter_removal final : public task_machine {
   }
   void on_session_over() override { in_doubt_ = czxid_.has_value(); }
 
-  /// After a lost reply, a follower that is still there shows that another client has removed the first dead letter.
+  /// After a lost reply, a remaining dead letter of `followers_` shows that our transaction was not applied, and that
+  /// another client has removed the first one.
   void on_gone() {
     if (!in_doubt_ || followers_.empty()) return conclude_gone();
     unread_ = followers_.size();
@@ -271,10 +272,10 @@ class dead_letter_removal final : public task_machine {
   const std::int64_t id_;
   const dead_letter_fate fate_;
   std::vector<std::int64_t> followers_;
-  std::int64_t newest_czxid_ = INT64_MAX;  // A follower with a higher one has failed again.
+  std::int64_t newest_czxid_ = INT64_MAX;  // A follower with a higher czxid has failed again.
   std::size_t unread_ = 0;
-  std::optional<std::int64_t> czxid_;  // Of the dead letter that the call is about.
-  std::optional<delay_name> delayed_;  // If it is about a delayed task instead.
+  std::optional<std::int64_t> czxid_;  // The czxid of the dead letter `id_`.
+  std::optional<delay_name> delayed_;  // Set if `id_` is a delayed task instead.
   bool has_task_ = true;
   bool in_doubt_ = false;
 };

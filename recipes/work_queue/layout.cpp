@@ -171,7 +171,8 @@ void parse_dead_letter(std::string_view text, zkr::dead_letter& into) {
 namespace zkr::recipes {
 namespace {
 
-/// Other applications use the same names, so the data decides. A client that may read neither end cannot rule a queue out.
+/// Other applications use the same names, so the data decides. If neither the head nor the tail is readable, it may be
+/// a queue.
 bool is_queue_at(const tasks::layout& at, const znode_facts& facts) {
   const auto* const tail = facts.get(at.tasks);
   const auto* const head = facts.get(at.taken);

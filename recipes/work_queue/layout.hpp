@@ -14,7 +14,7 @@ namespace zkr::recipes::tasks {
 
 inline constexpr std::string_view recipe = "work_queue";
 inline constexpr duration longest_delay = std::chrono::hours(7 * 24);
-inline constexpr std::size_t longest_text = 1024;  ///< Of a worker's ID, and of the reason for a failure.
+inline constexpr std::size_t longest_text = 1024;  ///< The longest worker ID or failure reason.
 
 /// The directories of one queue.
 struct layout {
@@ -23,7 +23,7 @@ struct layout {
   [[nodiscard]] std::string task(std::int64_t id) const { return tasks + '/' + std::to_string(id); }
   [[nodiscard]] std::string dead_letter(std::int64_t id) const { return dead + '/' + std::to_string(id); }
   [[nodiscard]] std::string marker(const std::string& name) const { return producers + '/' + name; }
-  /// Those that every queue has. The first four store the tasks and their states.
+  /// Returns the directories that every queue has. The first four store the tasks and their states.
   [[nodiscard]] std::vector<std::string> directories() const {
     return {taken, tasks, later, dead, workers, idle, producers};
   }
@@ -85,7 +85,8 @@ struct delay_name {
 [[nodiscard]] inline std::string_view worker_key(std::string_view name) { return name.substr(0, name.find('-')); }
 /// Sorts the children of `workers`, `idle` or `offers`. Any order is safe, so an exhausted sequence counter does no harm.
 [[nodiscard]] std::vector<std::string> in_line_order(std::vector<std::string> names);
-/// Returns the runs of digits. A caller verifies the rest by comparing the text with that of its result.
+/// Returns the numbers in a text. A caller validates the rest by formatting its result and comparing that with the
+/// text.
 [[nodiscard]] std::vector<std::int64_t> numbers_in(std::string_view text);
 /// Parses a whole string as a number that is not negative.
 [[nodiscard]] std::optional<std::int64_t> parse_number(std::string_view text);

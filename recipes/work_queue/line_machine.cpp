@@ -39,7 +39,8 @@ void line_machine::on_line(settled<child_list> found) {
   if (found) {
     line_ = in_line_order(found->names);
   } else if (!found.is(errc::no_node)) {
-    if (own.ends_with('-')) return (void)after(pause_after_rejection, &line_machine::list_line);  // for its number
+    // Only a listing shows our sequence number.
+    if (own.ends_with('-')) return (void)after(pause_after_rejection, &line_machine::list_line);
     line_ = {own};
   }
   if (std::exchange(is_joining_, false)) busy_ = false;

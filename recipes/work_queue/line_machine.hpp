@@ -8,8 +8,9 @@
 
 namespace zkr::recipes::tasks {
 
-/// A machine that can wait in a line, whose first member writes for the others. A *place* is an ephemeral sequential znode, and
-/// the transaction that serves a place deletes it. The class calls resume() whenever `turn_` or `line_` has changed.
+/// A machine that can wait in a waiting list (the *line*), whose first member writes on behalf of the others. A *place*
+/// in the line is an ephemeral sequential znode, and the transaction that serves a place deletes it. The class calls
+/// resume() whenever `turn_` or `line_` has changed.
 class line_machine : public serving_machine {
  protected:
   using serving_machine::serving_machine;
@@ -21,9 +22,9 @@ class line_machine : public serving_machine {
     gone    ///< The place has been deleted, or was never created. It may have been served.
   };
 
-  /// What creates a place.
+  /// The arguments of join_line().
   struct new_place {
-    std::string prefix;  ///< Of its path. It ends with a hyphen, and is never used again.
+    std::string prefix;  ///< The path without its sequence number. It ends with a hyphen, and is never reused.
     std::string data;
     transaction guard;  ///< Expects `version` of `own_znode`.
     std::string own_znode;
@@ -43,9 +44,9 @@ class line_machine : public serving_machine {
   void confirm_deletion(const std::string& place);
 
   static constexpr duration least_patience = std::chrono::milliseconds(500);
-  /// How long the machine waits behind a new predecessor before on_patience_over() is called.
+  /// Returns how long the machine waits for a new predecessor before it calls on_patience_over().
   [[nodiscard]] virtual duration patience() const;
-  /// Restarts that wait.
+  /// Restarts the timer for on_patience_over().
   void be_patient(duration time);
   /// By default, the turn becomes `late`.
   virtual void on_patience_over();
@@ -55,8 +56,8 @@ class line_machine : public serving_machine {
 
   std::string place_;  ///< Empty outside the line.
   turn turn_ = turn::waiting;
-  std::vector<std::string> line_;  ///< The names of the places as last listed, the first one first.
-  std::size_t position_ = 0;       ///< Of this machine's place in `line_`.
+  std::vector<std::string> line_;  ///< The names of the places in order, as last listed.
+  std::size_t position_ = 0;       ///< The index of this machine's place in `line_`.
 
  private:
   [[nodiscard]] on_answer<list_children> next_listing();

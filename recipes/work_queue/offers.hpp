@@ -14,9 +14,9 @@ namespace zkr::recipes::tasks {
 /// The name of a child of `offers`, without its sequence number.
 struct offer_name {
   std::string marker;        ///< The name of the owner's znode in `producers`.
-  std::int32_t version = 0;  ///< Of that marker, for as long as the offer exists.
+  std::int32_t version = 0;  ///< The version that the marker has while the offer exists.
   std::size_t tasks = 0;
-  std::size_t bytes = 0;   ///< Of the tasks' data.
+  std::size_t bytes = 0;   ///< The total size of the tasks' data.
   std::uint32_t kind = 0;  ///< See offer_kind().
 
   [[nodiscard]] std::string prefix() const;
@@ -27,7 +27,7 @@ struct offer_name {
 [[nodiscard]] std::uint64_t acl_digest(const acl_list& acl);
 /// Producers of one kind would store a task in the same way, so they may serve each other.
 /// @param acl The acl_digest() of the znodes that the producer creates.
-/// @param acl_version That of `tasks` when the producer last showed that it may put tasks.
+/// @param acl_version The ACL version of `tasks` when the producer last proved that it may put tasks.
 [[nodiscard]] std::uint32_t offer_kind(std::uint64_t acl, std::size_t capacity, std::int32_t acl_version);
 /// Returns the data of the offer for these calls.
 [[nodiscard]] std::string offer_data(const queue_calls& calls);

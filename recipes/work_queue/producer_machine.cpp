@@ -44,7 +44,8 @@ class producer_machine final : public line_machine {
     const auto why = own_error(errc::session_lost, "the session ended while the put was waiting for its answer");
     for (const auto& call : std::exchange(batch_, {})) call->done(why);
   }
-  // A read waits for the connection, and the calls behind it then have a known outcome even if the session expires.
+  // Make the next put start with a read. That waits for the connection, so the queued calls have a known outcome even
+  // if the session expires.
   void on_suspended() override {
     tail_.reset();
     is_crowded_ = false;
@@ -103,7 +104,8 @@ class producer_machine final : public line_machine {
     step_done();
   }
 
-  /// The marker exists before the tail is read. While it exists, the tail is therefore not that of a recreated queue.
+  /// The marker is created before the tail is read. So while the marker exists, that tail cannot belong to a recreated
+  /// queue.
   void create_marker() {
     kind_.reset();
     marker_path_ = at().marker(uuid());
@@ -170,7 +172,8 @@ class producer_machine final : public line_machine {
         return kind_ == kind_at(end) ? post(end) : prepare_line(end);
       }
     }
-    if (is_over_quota) {  // the marker would take the place of a worker's znode, and the quota may have been raised
+    // Free the marker's share of the quota for a worker's znode, and read the quota again in case it was raised.
+    if (is_over_quota) {
       drop_marker();
       quota_expires_ = time_point::min();
     }
@@ -281,7 +284,7 @@ class producer_machine final : public line_machine {
                });
   }
 
-  /// The scheme `auth` stands for other users in each client, and the marker's ACL names them.
+  /// The scheme `auth` means different users in each client, so the resolved ACL is read from the marker.
   void read_own_acl() {
     const auto acl = zkr::detail::acl_or_default(setup_->client, options().acl);
     if (std::none_of(acl.begin(), acl.end(), [](const acl_entry& one) { return one.scheme == "auth"; })) {
@@ -294,7 +297,7 @@ class producer_machine final : public line_machine {
   }
 
   void post(known_tail end) {
-    end.next = 0;  // The answer is added to the IDs.
+    end.next = 0;  // The IDs are relative until the first one is read from the marker.
     offer_name name{std::string(node_name(marker_path_)), version_after(marker_->version), fill_batch(end), 0, *kind_};
     for (const auto& call : batch_) name.bytes += data_bytes(*call);
     tail_.reset();
@@ -393,7 +396,8 @@ class producer_machine final : public line_machine {
       return withdraw();
     }
     transaction writes;
-    writes.check(marker_path_);  // It is older than the read of the tail, so the queue is still the same.
+    // The marker predates the read of the tail, so this proves that the queue was not recreated.
+    writes.check(marker_path_);
     add_offers(writes, *setup_, offers, *end);
     send_write(
         commit{std::move(writes)},
@@ -434,8 +438,9 @@ class producer_machine final : public line_machine {
 
   bool is_crowded_ = false;
   bool must_append_ = false;
-  time_point line_opens_ = time_point::min();  // After the servers have rejected a use of the line.
-  std::optional<std::uint32_t> kind_;          // Set once this producer has shown its permissions.
+  // The line is avoided until then, after the servers have rejected its use.
+  time_point line_opens_ = time_point::min();
+  std::optional<std::uint32_t> kind_;  // Set once this producer has shown its permissions.
   // It is 0 until it is known. The client's executor may set it.
   const std::shared_ptr<std::atomic<std::uint64_t>> acl_digest_ = std::make_shared<std::atomic<std::uint64_t>>(0);
 };

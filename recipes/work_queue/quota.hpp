@@ -23,7 +23,7 @@ class quota {
   [[nodiscard]] bool is_hard() const noexcept { return most_znodes_ >= 0 || most_bytes_ >= 0; }
   [[nodiscard]] std::string usage_znode() const;
   /// @param usage The data of usage_znode().
-  /// @param of_workers How many of the znodes belong to workers, which give them up if they have to.
+  /// @param of_workers How many of the znodes belong to workers, which delete them if they need room.
   void set_usage(std::string_view usage, std::int64_t of_workers);
 
   /// Returns true if workers can still empty a queue of `stored` tasks after `added` more, with `bytes` of data together.

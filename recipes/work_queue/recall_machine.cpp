@@ -35,7 +35,7 @@ class recall_machine final : public task_machine {
     after(check_interval, &recall_machine::check);
   }
 
-  /// A worker accepts all assignments of its place at once, so the first one stands for them.
+  /// A worker accepts all assignments of its place at once, so it is enough to check the first.
   void check() {
     enter("checking");
     for (auto& all = open_->all; !all.empty() && all.front().made + check_interval / 2 <= now(); all.pop_front()) {
@@ -90,7 +90,7 @@ class recall_machine final : public task_machine {
   const std::string worker_path_;
   const std::int64_t session_;
   const std::shared_ptr<open_assignments> open_;
-  std::vector<std::vector<claim_name>> overdue_;  // For each place.
+  std::vector<std::vector<claim_name>> overdue_;  // Grouped by place.
   std::size_t unread_ = 0;
 };
 

@@ -26,7 +26,7 @@ class sweeper_machine final : public task_machine {
  private:
   static constexpr std::size_t most_orphans_at_once = 100;
   static constexpr duration clock_lifetime = std::chrono::seconds(1);
-  /// The error of a due time that needs no explanation, and the one from which a clock is reported as wrong.
+  /// The tolerated error of a due time, and the error from which a clock is reported as wrong.
   static constexpr std::int64_t slack_ms = 1'000;
   static constexpr std::int64_t reported_ms = 10'000;
   // The pause between two listings of `later` grows with their size, which bounds their share of the server's work.
@@ -46,7 +46,7 @@ class sweeper_machine final : public task_machine {
     orphans_.clear();
     delayed_.clear();
     if (once_) {
-      watches_workers_ = watches_later_ = true;  // so that it sets none
+      watches_workers_ = watches_later_ = true;  // so that no watches are set
       go_on("sweeping");
       return next_step();
     }
@@ -116,8 +116,8 @@ class sweeper_machine final : public task_machine {
 
   // ---- the claims of dead workers ----
 
-  /// The watch comes first, so that no death goes unnoticed. The listing that counts comes after that of the claims, so a
-  /// worker that it lacks is dead, and not new.
+  /// Sets the watch first, so that no death goes unnoticed. Then it lists the claims before the workers, so a worker
+  /// that is missing from the listing is dead, not new.
   void find_orphans() {
     workers_changed_ = false;
     if (!std::exchange(watches_workers_, true)) {
@@ -252,7 +252,8 @@ class sweeper_machine final : public task_machine {
     if (unread_ == 0) on_dated();
   }
 
-  /// The delay counts from the creation of the znode. If that lies ahead, the task's age is unknown, and it is due now.
+  /// The delay counts from the creation of the znode. If its ctime is in the future, the task's age is unknown, and it
+  /// is due now.
   void date_late_task(const delay_name& task, const node& found) {
     const auto in_ms = [](duration span) -> std::int64_t { return span / std::chrono::milliseconds(1); };
     const auto stored = parse_number(found.data);  // earlier releases store none
@@ -342,9 +343,9 @@ class sweeper_machine final : public task_machine {
   const std::shared_ptr<sweeper_memory> memory_;
   std::vector<claim_name> orphans_;
   std::deque<delayed_task> delayed_;  // As last listed, the earliest first.
-  std::vector<delay_name> undated_;   // Those of the latest listing that are new.
+  std::vector<delay_name> undated_;   // The tasks that are new in the latest listing.
   std::size_t unread_ = 0;
-  bool has_named_clock_ = false;  // For the latest listing.
+  bool has_named_clock_ = false;  // A wrong clock was reported for the latest listing.
   tag alarm_ = 0;
   bool busy_ = false;
   bool watches_workers_ = false;

@@ -31,7 +31,7 @@ void task_machine::store_failure(const failed_claim& one, const on_failure_store
       return report_if_dead_letter(one.name.task, [then] { then({}, true); });
     }
     if (!results.is(errc::quota_exceeded)) return then(results.error(), false);
-    if (has_data) return store_failure(one, then, false);  // no limit of bytes rejects an empty znode
+    if (has_data) return store_failure(one, then, false);  // a byte quota never rejects an empty znode
     return_to_head(one, then);
   };
   // No claim's name is used twice, so the deletion of the claim stops every earlier attempt.
@@ -57,7 +57,8 @@ void task_machine::report_if_dead_letter(const entry& task, const std::function<
   });
 }
 
-// A server compares each create with the usage from before the transaction, so the claim has to go in an earlier one.
+// A server checks each create against the quota usage from before the transaction, so an earlier transaction has to
+// delete the claim.
 void task_machine::return_to_head(const failed_claim& one, const on_failure_stored& then) {
   ask(read_node{at().taken}, [this, one, then, read_on = connection()](settled<node> found) {
     if (!is_still_on(read_on)) return return_to_head(one, then);

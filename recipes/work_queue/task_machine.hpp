@@ -30,7 +30,7 @@ struct queue_setup {
   operations client;
   work_queue_options options;
   layout at{options.path};
-  /// What it adds to a request to delete any znode of the queue, and to create one without data.
+  /// Upper bounds of the request bytes for deleting a znode of the queue, and for creating one without data.
   std::size_t remove_bytes = encoded_bytes(client, transaction::remove_op{longest_path(), any_version});
   std::size_t create_bytes = encoded_bytes(client, transaction::create_op{longest_path(), {}, {.acl = options.acl}});
 
@@ -42,7 +42,7 @@ struct queue_setup {
 /// The base class of the queue's machines.
 class task_machine : public settled_machine {
  protected:
-  /// The pause before a write is retried that the server has rejected.
+  /// The delay before retrying a write that the server has rejected.
   static constexpr duration pause_after_rejection = std::chrono::seconds(1);
 
   explicit task_machine(std::shared_ptr<const queue_setup> setup)
@@ -64,7 +64,8 @@ class task_machine : public settled_machine {
   void store_failure(const failed_claim& one, const on_failure_stored& then, bool with_data = true);
   /// Reports that this client has made a task a dead letter.
   void report_dead_letter(const entry& task);
-  /// The same for a write that has found its claim gone, which an attempt with a lost reply may have caused.
+  /// Calls report_dead_letter() if the dead letter exists. Use it when a write finds its claim gone, which an earlier
+  /// attempt with a lost reply may have caused.
   void report_if_dead_letter(const entry& task, const std::function<void()>& then);
 
   /// Identifies the current connection, or returns 0 if there is none.

@@ -27,13 +27,14 @@ void worker_line::join_idle() {
 
 // ---- waiting ----
 
-/// In an empty queue, the time is random and grows with the position, so a line of any length makes a few reads per second.
+/// In an empty queue, the timeout is random and grows with the position, so a line of any length makes a few reads per
+/// second.
 duration worker_line::patience() const {
   if (expects_tasks_) return line_machine::patience();
   return least_patience + std::chrono::milliseconds(random_number(setup_->client) % (1000 * position_ + 1));
 }
 
-/// *Probes* the queue. The first in line may be paused or dead, and no other worker watches the head and the tail.
+/// Reads the head and the tail. The first in line may be paused or dead, and no other worker watches them.
 void worker_line::on_patience_over() {
   const auto first = std::make_shared<std::optional<head>>();
   ask(read_node{at().taken}, [first](settled<node> found) {
@@ -46,8 +47,8 @@ void worker_line::on_patience_over() {
   });
 }
 
-/// The line has stalled if a task is still ready that was ready at the previous read. A look also finds out what is wrong with
-/// `ends` that are missing.
+/// The line has stalled if a task that was ready at the previous read is still ready. If `ends` could not be read, the
+/// worker also takes over, and look() then finds the cause.
 void worker_line::on_probed(const std::optional<queue_ends>& ends) {
   const auto was_ready = [this](const entry& retry) { return std::ranges::count(seen_.first.retries, retry) != 0; };
   if (!ends || ends->first.next < std::min(seen_.end, ends->end) ||

@@ -45,7 +45,7 @@ void worker_registration::register_worker() {
               });
 }
 
-/// Without its znode a worker has no sweeper, so it must not wait for a claim to find out.
+/// Without its znode a worker has no sweeper, so it must notice a deletion before its next claim fails.
 void worker_registration::watch_worker(const std::string& own) {
   if (own != worker_path_) return;
   const auto on_read = [this, own](settled<node> found) {
@@ -72,9 +72,11 @@ void worker_registration::forget_worker() {
   leave_line();
 }
 
-/// At a quota, workers that cannot claim a task give their own znodes up in turn, which makes room for the claims of others.
+/// At a quota, workers that cannot claim a task take turns deleting their own znodes, which makes room for other
+/// workers' claims.
 void worker_registration::on_rejected(const error& why) {
-  // After this many rejections in a row, the worker reports the quota, and calls that do not wait fail.
+  // The worker reports the quota after `reported_rejections` in a row. Calls that do not wait fail after
+  // `most_rejections`.
   constexpr int reported_rejections = 4;
   constexpr int most_rejections = 20;
   if (why.code() != errc::quota_exceeded) return fail_calls(why);
@@ -107,8 +109,8 @@ void worker_registration::follow(const std::vector<assignment>& made) {
 
 // ---- strays ----
 
-/// No other client gives up what a living worker owns. A backup can contain a place, an assignment or a claim that the worker
-/// does not use, and a place can be served just before it is withdrawn.
+/// Gives up the *strays*: this worker's places, assignments and claims that it does not use. No other client does that
+/// for a live worker. A restored backup can contain strays, and a place can be served just before it is withdrawn.
 void worker_registration::clear_strays() {
   begin_step("clearing");
   ask(list_children{at().idle}, [this](settled<child_list> line) {
@@ -151,7 +153,8 @@ void worker_registration::give_up(const claim_name& unused) {
 
 void worker_registration::end_attempt(const failed_claim& one) {
   store_failure(one, [this, one](const std::optional<error>& problem, bool is_gone) {
-    if (is_gone && is_assignment(one.name)) suspect_strays();  // A late copy may have replaced it by a claim.
+    // A delayed copy of an accept may have replaced it by a claim.
+    if (is_gone && is_assignment(one.name)) suspect_strays();
     if (!is_gone && problem->code() != errc::no_node) after(pause_after_rejection, [this, one] { end_attempt(one); });
   });
 }

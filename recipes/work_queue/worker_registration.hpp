@@ -20,8 +20,8 @@ class worker_registration : public line_machine {
   using line_machine::line_machine;
 
   void begin_step(std::string_view state);
-  /// Starts a step unless the worker has its znode and no *strays*, or has neither strays nor calls.
-  /// @return false if it has started none.
+  /// Starts a step that registers the worker if it has calls but no znode, or one that clears its *strays* (see
+  /// clear_strays()). Returns false if neither is needed.
   [[nodiscard]] bool prepare();
   void repair_queue(const std::string& missing);
   /// Ends a step whose create was rejected.
@@ -75,7 +75,7 @@ class worker_registration : public line_machine {
   const std::shared_ptr<sweeper_memory> memory_ = std::make_shared<sweeper_memory>();
   std::shared_ptr<open_assignments> followed_;
   std::set<std::string> withdrawing_;  // The places whose deletion is in flight.
-  std::int64_t rejections_ = 0;        // By a quota, in a row.
+  std::int64_t rejections_ = 0;        // Consecutive rejections by a quota.
   bool worker_is_gone_ = false;
   bool may_have_strays_ = false;
 };

@@ -37,12 +37,12 @@ struct encode_transaction {
     }
     return all;
   }
-  /// The create that a set follows, for the sake of its stat; nullptr for all other operations.
+  /// Returns the operation if it is a create that needs an extra set to get its stat, and otherwise null.
   [[nodiscard]] static const transaction::create_op* with_stat(const transaction::operation& one) {
     const auto* created = std::get_if<transaction::create_op>(&one);
     return created != nullptr && created->with_stat ? created : nullptr;
   }
-  /// The check that the check of a guard follows; nullptr for all other operations.
+  /// Returns the operation if it is a check that needs an extra check of its guard, and otherwise null.
   [[nodiscard]] static const transaction::check_op* with_guard(const transaction::operation& one) {
     const auto* check = std::get_if<transaction::check_op>(&one);
     return check != nullptr && !check->guard.empty() ? check : nullptr;
@@ -51,10 +51,10 @@ struct encode_transaction {
   [[nodiscard]] static bool has_hidden_part(const transaction::operation& one) {
     return with_stat(one) != nullptr || with_guard(one) != nullptr;
   }
-  /// The user's operation that operation `index` on the wire belongs to.
+  /// Maps the index of an operation on the wire to the index of the user's operation.
   [[nodiscard]] std::size_t origin(std::size_t index) const {
     const auto& all = writes.operations();
-    std::size_t last = 0;  // on the wire, of the user's operation `of`
+    std::size_t last = 0;  // the last index on the wire that belongs to the user's operation `of`
     for (std::size_t of = 0; of < all.size(); ++of, ++last) {
       if (has_hidden_part(all[of])) ++last;
       if (index <= last) return of;
@@ -81,7 +81,8 @@ struct encode_transaction {
 };
 
 struct decode_transaction {
-  std::vector<std::size_t> hidden = {};  ///< Where on the wire an operation stands that belongs to the one before it.
+  /// The indexes on the wire of the extra operations, each of which belongs to the preceding one.
+  std::vector<std::size_t> hidden = {};
 
   [[nodiscard]] static decode_transaction of(const transaction& writes) {
     decode_transaction made;
@@ -110,13 +111,13 @@ struct decode_transaction {
   }
 };
 
-/// A transaction on its way.
+/// A pending transaction.
 class commit_call final : public typed_call<std::vector<transaction_result>, encode_transaction, decode_transaction> {
  public:
   commit_call(transaction&& writes, handler<std::vector<transaction_result>> done)
       : commit_call(decode_transaction::of(writes), std::move(writes), std::move(done)) {}
 
-  /// Says which operation failed, with its path; a failed only_while() is `ownership_lost`.
+  /// Adds the index and the path of the failed operation to the error. A failed only_while() becomes `ownership_lost`.
   void refine(error& why, const wire::reply& body) const override {
     name_failed_operation(why, body);
     const auto& all = encode_.writes.operations();

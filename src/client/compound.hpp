@@ -13,8 +13,8 @@
 
 namespace zkr::detail {
 
-/// Returns a handle whose handlers run on the client's step strand, which the application cannot hold up. Its calls wait for
-/// room, as blocking calls do.
+/// Returns a handle whose handlers run on the client's step strand, which the application cannot block. Like blocking
+/// calls, its calls wait instead of failing with `overloaded`.
 [[nodiscard]] operations on_step_strand(const operations& client);
 [[nodiscard]] bool has_client(const operations& client) noexcept;
 /// Returns `wait`, with client_options::operation_timeout if it has no timeout.
@@ -79,8 +79,8 @@ class compound : public std::enable_shared_from_this<compound<T>> {
     start_wait(steps_, span, machine_step<void>(std::move(react)), rest());
   }
 
-  /// The handler of a step that reads: `react` gets its answer, unless this operation has failed meanwhile. The steps'
-  /// handlers keep it alive.
+  /// Returns the handler for a step that reads. `react` gets the result, unless this operation has ended meanwhile. The
+  /// handler keeps the operation alive.
   template <typename Answer, typename React>
   handler<Answer> step(React react) {
     ++outstanding_;
@@ -90,7 +90,8 @@ class compound : public std::enable_shared_from_this<compound<T>> {
       self->settle();
     };
   }
-  /// The same of a step that writes: once one was applied, or may have been, a failure of the whole is not `not_applied`.
+  /// Like step(), for a write. Once a write was applied, or may have been, a failure of the operation has
+  /// outcome::unknown.
   template <typename Answer, typename React>
   handler<Answer> write_step(React react) {
     return [self = this->shared_from_this(), answered = step<Answer>(std::move(react))](result<Answer> answer) mutable {
@@ -106,7 +107,7 @@ class compound : public std::enable_shared_from_this<compound<T>> {
           on, [answered = std::move(answered), answer = std::move(answer)]() mutable { answered(std::move(answer)); });
     };
   }
-  /// It has been found out that nothing of what was written has been applied, or will be.
+  /// Call this when it is certain that none of the operation's writes has been applied, or will be.
   void nothing_was_applied() noexcept { changed_ = false; }
 
   /// Binds all later steps to the current session, or to the next one if the current one is lost, and then calls `then`.
@@ -121,7 +122,7 @@ class compound : public std::enable_shared_from_this<compound<T>> {
     read<void>([this](auto done) { steps_.async_sync("/", std::move(done), rest()); }, std::move(pin));
   }
 
-  /// What is left of the time, for the next step.
+  /// Returns the options for the next step, with the remaining time.
   [[nodiscard]] call_options rest() const { return limit_.left(); }
   [[nodiscard]] const deadline& limit() const noexcept { return limit_; }
   [[nodiscard]] operations& steps() noexcept { return steps_; }
@@ -130,12 +131,12 @@ class compound : public std::enable_shared_from_this<compound<T>> {
   [[nodiscard]] std::size_t outstanding() const noexcept { return outstanding_; }
   [[nodiscard]] bool ended() const noexcept { return outcome_.has_value(); }
 
-  /// Ends it with a result, which may be an error that is ready for the caller. The first one counts.
+  /// Sets the operation's result. An error reaches the caller with its text unchanged. Only the first result counts.
   void end(result<T> how) {
     if (!outcome_) outcome_.emplace(std::move(how));
   }
   void succeed(result<T> value) { end(std::move(value)); }
-  /// Ends it with the failure of a step.
+  /// Ends the operation with the error of a step.
   void fail(const error& why) {
     if (ended()) return;
     error own(why.code(), name_, why.path().empty() ? path_ : why.path(), why.detail());
@@ -184,7 +185,7 @@ class compound : public std::enable_shared_from_this<compound<T>> {
   std::optional<result<T>> outcome_;
 };
 
-/// The blocking form of a compound operation: `make` gives it.
+/// Runs the compound operation that `make` returns, and blocks until it has completed.
 template <typename T, typename Make>
 result<T> block_on_compound(const operations& client, std::string_view name, Make make) {
   return recipes::block_on<T>(client, name, [&](handler<T> done) { make()->run(std::move(done)); });

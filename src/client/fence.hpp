@@ -17,15 +17,16 @@ namespace zkr::detail {
   return nothing;
 }
 
-/// Makes later reads show every write that the leader has accepted so far. See recipes::fence for the writes that come later.
+/// Sends a write barrier, after which reads show every write that the ZooKeeper leader has accepted so far. See
+/// recipes::fence for the writes that arrive later.
 ///
-/// A transaction that changes nothing: a majority has to agree to it, behind everything that it agreed to before, and the
-/// server that answers has applied it, as has every server that the session moves to later. ZooKeeper's sync is not enough
-/// for that: a leader answers its own clients' at once, whatever it has proposed and not applied yet, and one that is
-/// deposed and does not know it answers everybody's.
+/// The barrier is a transaction that changes nothing. A quorum must commit it after all earlier proposals. The server
+/// that replies has applied it, and so has every server that the session moves to later. ZooKeeper's sync is not
+/// enough. A leader answers the syncs of its own clients at once, even if it has proposals that it has not applied yet,
+/// and a leader that does not know that it was deposed answers all syncs.
 ///
-/// @param done  where the connection was lost, a failure with outcome::not_applied: nothing is settled. Fence again, and
-///              read again.
+/// @param done  If the connection was lost, it gets an error with outcome::not_applied, and nothing is guaranteed. Send
+///              the barrier again, and then read again.
 inline void async_fence(const operations& client, const std::string& path, handler<void> done, call_options wait = {}) {
   auto answered = [done = std::move(done)](const result<std::vector<transaction_result>>& answer) mutable {
     if (answer || settles(answer.error().code())) return done({});

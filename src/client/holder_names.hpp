@@ -6,7 +6,8 @@
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/stat.hpp"
 
-// The persistent znodes on which a holder relies, as far as their paths show it. recipes/common/reliance.hpp has the rest.
+// Recognizes by their paths the persistent znodes on which a holder relies. recipes/common/reliance.hpp has the other
+// checks.
 namespace zkr::detail {
 
 inline constexpr std::size_t contender_label_at = std::string_view("_c_00000000-0000-0000-0000-000000000000-").size();
@@ -27,7 +28,7 @@ inline constexpr std::string_view reservation_word = "for-";
   return false;
 }
 
-/// The two children of a paused election. recipes/leader_election/pause_layout.hpp has the details.
+/// The names of the two znodes that pause an election. recipes/leader_election/pause_layout.hpp has the details.
 inline constexpr std::string_view pause_flag = "0-pause__lock__0000000000";
 inline constexpr std::string_view pause_record_word = "pause-";
 inline constexpr std::size_t pause_key_at = std::string_view("pause-00000000-0000-0000-0000-000000000000").size();

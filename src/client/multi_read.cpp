@@ -17,7 +17,7 @@ nodes nodes_of(const std::vector<std::string>& paths, const wire::reply& body) {
   nodes all;
   all.reserve(paths.size());
   for (std::size_t i = 0; i < paths.size(); ++i) {
-    if (i >= answers.size()) {  // a server's mistake
+    if (i >= answers.size()) {  // The server has sent too few results.
       all.emplace_back(error(errc::marshalling_error, "get", paths[i]));
     } else if (const auto* const refused = std::get_if<wire::error_result>(&answers[i])) {
       all.emplace_back(error(refused->code, "get", paths[i]).set_sent(outcome::not_applied));
@@ -29,7 +29,7 @@ nodes nodes_of(const std::vector<std::string>& paths, const wire::reply& body) {
   return all;
 }
 
-/// Asks for all at once, and for one after the other where a server or transport has no such request.
+/// Reads all znodes in one request, or with one request each if the server or the transport lacks multiRead.
 class all_reader final : public detail::compound<nodes> {
  public:
   enum class if_rejected : std::uint8_t { fail, read_one_by_one };

@@ -34,7 +34,7 @@ create_options with_acl(create_options options) {
   return options;
 }
 
-// ---- one function an operation: what it asks, and what it makes of the reply ----------------------------------------
+// ---- one function for each operation, which encodes its request and decodes its reply -------------------------------
 
 void start_create(client_core& core, std::string path, std::optional<std::string> data, create_options options,
                   handler<created> done, delivery to, const call_options& wait) {

@@ -167,7 +167,7 @@ class tree_reader final : public detail::compound<std::vector<tree_node>> {
   std::size_t known_ = 0;  ///< The znodes that were listed and have not vanished.
 };
 
-/// On the caller's thread: sorting many nodes would hold up the library's own.
+/// This runs on the caller's thread, because sorting many znodes would block the library's thread.
 result<std::vector<tree_node>> sorted(result<std::vector<tree_node>> nodes) {
   if (nodes) std::sort(nodes->begin(), nodes->end(), path_before);
   return nodes;

@@ -28,7 +28,7 @@ class tree_remover final : public detail::compound<void> {
     std::optional<place> parent;
     bool needs_reading = false;
     std::size_t below = 0;    ///< Children that are not gone yet.
-    bool seen = false;        ///< It was there, or may have been.
+    bool seen = false;        ///< The znode has existed, or may have.
     bool goes_alone = false;  ///< A transaction that included it was rejected.
     int failures = 0;         ///< The deletions that have failed with a temporary error.
   };
@@ -53,7 +53,8 @@ class tree_remover final : public detail::compound<void> {
     ready_.push_back(jobs_.insert(jobs_.end(), {std::move(which), parent, !how_.including_ephemerals}));
   }
 
-  // The last first, and so depth first: what waits is then a path's siblings, not a level of the tree.
+  // Takes the newest job first, which is depth first. The queue then holds the siblings along one path, and not a whole
+  // level.
   void go_on() {
     if (is_walking_ && ready_.empty() && outstanding() == 0) {
       if (const auto own = core_->grants_in(path()); !own.empty()) {
@@ -112,7 +113,7 @@ class tree_remover final : public detail::compound<void> {
 
   // The deletions do not use write(), because another session may take a znode's name before a retry.
   void on_removed(const std::vector<place>& all, const result<void>& answer) {
-    core_->end_grants_in(path());  // A waiter of this client may have taken its turn while its znode was being deleted.
+    core_->end_grants_in(path());  // A waiter of this client may have got the lock while its znode was being deleted.
     if (answer) {
       for (const auto one : all) gone(one);
     } else if (answer.error().code() == errc::not_empty) {
@@ -199,7 +200,7 @@ class tree_remover final : public detail::compound<void> {
       return "the znode is a reservation, which holds its lock; call mutex::release_reserved or run zkr break";
     if (detail::belongs_to_pause(znode))
       return "the znode belongs to the pause of an election; call leader_election::resume or run zkr resume";
-    // In a whole queue, the znode of the worker shows whether the claim is in use.
+    // If a whole work queue is deleted, the worker's znode shows whether the claim is in use.
     if (detail::may_be_task_claim(znode) && path().size() >= parent_path(znode).size())
       return "the znode is the claim of a task, which may be running; delete the whole queue";
     return {};

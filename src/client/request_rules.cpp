@@ -7,7 +7,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::size_t header_bytes = 64;  // of a request beside its strings, generously
+constexpr std::size_t header_bytes = 64;  // an upper bound for a request's size without its strings
 constexpr std::size_t operation_bytes = 48;
 
 bool is_sequential(create_mode mode) noexcept {

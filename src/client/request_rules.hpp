@@ -7,8 +7,8 @@
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/transaction.hpp"
 
-// What is refused before it is sent: whatever the C library crashes on, the server answers by closing the
-// connection, or ZooKeeper would silently do differently.
+// Checks that reject a request before it is sent, if it would crash libzookeeper, make the server close the connection,
+// or silently do something other than what the caller has asked for.
 namespace zkr::detail {
 
 struct wire_create_mode {

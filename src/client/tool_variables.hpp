@@ -29,7 +29,7 @@ inline constexpr auto passed_variables = std::to_array<std::string_view>(
 
 /// Whether client_options::from_uri() knows an option with this name.
 [[nodiscard]] bool is_client_option(std::string_view name);
-/// Sets such an option, without validating the whole. @return what is wrong with the value, or null.
+/// Sets such an option, without validating the others. Returns null, or an error message about the value.
 [[nodiscard]] const char* set_client_option(client_options& of, std::string_view name, std::string_view value);
 
 }  // namespace zkr::detail

@@ -32,7 +32,7 @@ transaction& transaction::remove(std::string path, std::int32_t version) {
 
 transaction& transaction::only_while(const grant& held) {
   if (!held.state_) {
-    operations_.emplace_back(check_op{{}, any_version, true});  // refused by commit: there is no such grant
+    operations_.emplace_back(check_op{{}, any_version, true});  // commit() rejects the check of an empty grant.
     return *this;
   }
   const auto& from = held.state_->from();

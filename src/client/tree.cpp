@@ -8,7 +8,7 @@ namespace {
 
 using detail::compound;
 
-/// Creates all nodes of a path back to back; those that exist say so.
+/// Creates all znodes of a path with pipelined requests. The creates of existing znodes fail with `node_exists`.
 class path_maker final : public compound<void> {
  public:
   path_maker(const operations& client, std::string path, directory_options how, call_options wait)
@@ -23,10 +23,10 @@ class path_maker final : public compound<void> {
     look();
   }
 
-  // A read costs the ensemble less than creates that fail, and mostly the path is there.
+  // The path usually exists, and a read costs the ensemble less than creates that fail.
   void look() {
     auto on_looked = [this](const result<stat_t>& answer) {
-      // no_auth: from 3.9.2 on exists needs READ; there is a node
+      // From 3.9.2 on, `exists` needs READ, so no_auth shows that the znode exists.
       if (answer || answer.error().code() == errc::no_auth) return succeed({});
       if (answer.error().code() == errc::no_node) return make();
       fail(answer.error());
@@ -54,8 +54,8 @@ class path_maker final : public compound<void> {
     if (outstanding() == 0) conclude();
   }
 
-  // An ancestor that exists may refuse with no_auth before it says node_exists (Apache checks the ACL first). So the path's
-  // own answer counts, and its ancestors' only where that is no_node.
+  // The create of an existing ancestor may fail with no_auth instead of node_exists, because Apache checks the ACL
+  // first. So the result for the path itself decides, and those of its ancestors count only if that is no_node.
   void conclude() {
     if (!problems_.back()) return succeed({});
     if (lost_) return look();
@@ -67,7 +67,7 @@ class path_maker final : public compound<void> {
   }
 
   const directory_options how_;
-  std::vector<std::optional<error>> problems_;  // of the nodes from the top down; unset: it is there
+  std::vector<std::optional<error>> problems_;  // for each znode from the top down; unset if it exists
   bool lost_ = false;
 };
 
@@ -96,7 +96,7 @@ class create_maker final : public compound<created> {
     std::make_shared<path_maker>(steps(), std::move(parent), parents_, rest())
         ->run(write_step<void>([this](const result<void>& made) {
           if (!made) return fail(made.error());
-          begin();  // a container may be gone again: then once more
+          begin();  // If a container has been deleted again, this repeats the steps.
         }));
   }
 

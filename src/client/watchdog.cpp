@@ -48,7 +48,7 @@ struct watchdog_state {
   const operations client;
   const duration timeout;
   const watchdog_scope scope;
-  /// With watchdog_scope::while_leading, only watchdog::fail() makes it pass.
+  /// The candidate's limit. With watchdog_scope::while_leading, it expires only through watchdog::fail().
   const std::shared_ptr<grant_limit> candidate;
   std::mutex mutex;
   std::vector<std::weak_ptr<grant_limit>> terms;  // guarded by mutex

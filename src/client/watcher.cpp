@@ -16,13 +16,13 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// What two reports differ by: nothing else is worth a report.
+/// A fingerprint of a reported state. The watcher reports a state only if its fingerprint has changed.
 struct seen {
   errc problem = errc::ok;
   bool present = false;
   std::int64_t czxid = 0;
   std::int64_t changed = 0;  ///< mzxid of data, pzxid of children
-  std::size_t content = 0;  ///< A hash: servers that have lost everything count zxids anew, and come by the same again.
+  std::size_t content = 0;   ///< A hash, because servers that have lost their data reuse zxids.
   bool operator==(const seen&) const = default;
 };
 
@@ -47,7 +47,7 @@ struct children_kind {
   }
   static std::int64_t changed(const child_list& of) { return of.stat.pzxid; }
   static std::size_t content(const child_list& of) {
-    std::size_t all = 0;  // a sum: a server names them in any order
+    std::size_t all = 0;  // a sum, because a server lists the children in any order
     for (const auto& name : of.names) all += std::hash<std::string>()(name);
     return all;
   }
@@ -56,8 +56,8 @@ struct children_kind {
   }
 };
 
-/// Reads with a watch, compares, reports; again after every event, reconnect and new session. Everything but the report
-/// happens on the core's inner strand, one thing at a time.
+/// Reads a znode with a watch, and reports its state if that has changed. It repeats this after every event, reconnect
+/// and new session. Everything except the handler runs on the core's inner strand.
 template <typename Kind>
 class node_watcher final : public subscription_state,
                            public session_listener,
@@ -78,7 +78,7 @@ class node_watcher final : public subscription_state,
         changed_(continues == 0 ? 0 : std::numeric_limits<std::int64_t>::max()) {}
   node_watcher(const node_watcher&) = delete;
   node_watcher& operator=(const node_watcher&) = delete;
-  /// There is no room: says so, and begins when there is.
+  /// Reports that the watch_budget is full. The watcher starts later, in on_room().
   void refuse(const error& why) {
     report({.problem = why.code()}, Kind::report(path_, {}, why), only::where_nothing_was_reported);
   }
@@ -93,7 +93,8 @@ class node_watcher final : public subscription_state,
   void on_session(const session_info& info, errc) override {
     if (!active()) return;
     if (info.state == session_state::connected) {
-      if (info.generation != generation_) reading_ = armed_ = armed_for_creation_ = false;  // went with the old session
+      // The read and the watches of an earlier session have ended with it.
+      if (info.generation != generation_) reading_ = armed_ = armed_for_creation_ = false;
       generation_ = info.generation;
       read();
     } else if (info.state == session_state::closed) {
@@ -106,7 +107,7 @@ class node_watcher final : public subscription_state,
  private:
   enum class only { where_it_differs, where_nothing_was_reported };
   [[nodiscard]] std::shared_ptr<client_core> core() const { return client_.lock(); }
-  /// @return false where nobody wants it any more.
+  /// Returns false if the subscription has been cancelled.
   bool take_room() {
     const std::scoped_lock lock(wanted_mutex_);
     return has_room_ = wanted_ != nullptr;
@@ -116,7 +117,8 @@ class node_watcher final : public subscription_state,
   }
   std::weak_ptr<node_watcher> weak() { return this->weak_from_this(); }
 
-  /// Calls `react` with this watcher if it is still wanted, and the answer of the session that it asked.
+  /// Returns a handler that calls `react` with this watcher and the result, unless the subscription or the session has
+  /// ended.
   template <typename T, typename React>
   handler<T> when_answered(React react) {
     return [self = weak(), generation = generation_, react](result<T> answer) mutable {
@@ -124,7 +126,8 @@ class node_watcher final : public subscription_state,
       if (watcher && watcher->active() && watcher->generation_ == generation) react(*watcher, std::move(answer));
     };
   }
-  /// A watch for the next read, unless the one of an earlier read still waits (it survives reconnects): `armed` says so.
+  /// Returns the options for the next read. They set a watch unless `armed` shows that an earlier one, which survives
+  /// reconnects, has not fired yet.
   read_options watch_unless(bool node_watcher::*armed) {
     if (std::exchange(this->*armed, true)) return {};
     return {.watch =
@@ -139,7 +142,7 @@ class node_watcher final : public subscription_state,
             .watch_owner = wanted()};
   }
 
-  /// Gone with the cancellation, and the watches with it.
+  /// Returns the owner of the watches, which expires when the subscription is cancelled.
   [[nodiscard]] std::weak_ptr<const void> wanted() const {
     const std::scoped_lock lock(wanted_mutex_);
     return wanted_;
@@ -167,7 +170,7 @@ class node_watcher final : public subscription_state,
 
   void on_read(result<value> answer) {
     reading_ = false;
-    if (!answer) armed_ = false;  // a read that fails leaves no watch
+    if (!answer) armed_ = false;  // A failed read sets no watch.
     if ((answer || answer.error().code() == errc::no_node) && !accept(answer ? Kind::changed(*answer) : 0)) return;
     if (answer) {
       busy_pause_ = {};
@@ -229,7 +232,7 @@ class node_watcher final : public subscription_state,
     const auto core = this->core();
     if (!core) return;
     busy_pause_ = std::clamp<duration>(busy_pause_ * 2, 50ms, 1s);
-    // Nothing tells when an ACL changes: ask again now and then.
+    // No event reports a change of the ACL, so the watcher polls.
     auto& clock = core->runtime().clock();
     clock.schedule(clock.now() + (busy ? busy_pause_ : std::max<duration>(core->options().session_timeout, 1s)),
                    [self = weak(), strand = core->inner_strand(), generation = generation_] {
@@ -246,7 +249,7 @@ class node_watcher final : public subscription_state,
       if (last_ == now || (last_ && when == only::where_nothing_was_reported)) return;
       last_ = now;
       latest_ = std::move(what);
-      if (std::exchange(pending_, true)) return;  // the report that waits takes this state along
+      if (std::exchange(pending_, true)) return;  // The pending delivery will report this state.
     }
     user_strand_->run([self = weak()] {
       if (const auto watcher = self.lock()) watcher->deliver();
@@ -290,22 +293,22 @@ class node_watcher final : public subscription_state,
   // On the inner strand only:
   std::uint64_t generation_ = 0;
   std::uint64_t trusted_generation_;
-  std::int64_t changed_;  ///< Of the last state that was accepted.
+  std::int64_t changed_;  ///< The mzxid or pzxid of the last accepted state.
   bool reading_ = false;
   bool again_ = false;
   duration busy_pause_{};            ///< The last wait before a retry on an overloaded server.
-  bool armed_ = false;               ///< A one-shot watch of get or children waits.
-  bool armed_for_creation_ = false;  ///< One of exists does.
+  bool armed_ = false;               ///< A one-shot watch of `get` or `children` is set.
+  bool armed_for_creation_ = false;  ///< A one-shot watch of `exists` is set.
 
   mutable std::mutex wanted_mutex_;
-  std::shared_ptr<const void> wanted_ = std::make_shared<const char>();  // guarded by wanted_mutex_, as the next
+  std::shared_ptr<const void> wanted_ = std::make_shared<const char>();  // guarded by wanted_mutex_, as is has_room_
   bool has_room_ = false;
 
   std::mutex latest_mutex_;
-  std::optional<seen> last_;  // guarded by latest_mutex_, as the next
+  std::optional<seen> last_;  // guarded by latest_mutex_, as are the members below
   std::optional<change> latest_;
   bool pending_ = false;
-  std::optional<time_point> noticed_;  // the first notice since the last report
+  std::optional<time_point> noticed_;  // the time of the first event since the last report
 };
 
 class session_watcher final : public subscription_state,

@@ -7,7 +7,8 @@
 #include "zkrecipes/session.hpp"
 #include "zkrecipes/subscription.hpp"
 
-// The subscriptions of zkr::operations. All of them work on the library's own strand and report on the user's.
+// The subscriptions of zkr::operations. They work on the client's inner strand, and call their handlers on the user's
+// strand.
 namespace zkr {
 class executor;
 }

@@ -8,34 +8,37 @@
 
 namespace zkr::detail {
 
-/// The calls that wait to be sent, and which of them goes next. Not synchronised; sends nothing, calls nobody.
+/// The queue of calls that wait to be sent. It chooses the next one. It is not thread-safe, does no I/O and runs no
+/// callbacks.
 class call_queue {
  public:
   using calls = std::vector<std::shared_ptr<call>>;
-  /// Requests in flight beside max_in_flight: heartbeats, recipes, subscriptions.
+  /// How many requests the library may have in flight in addition to max_in_flight, for lease renewals, recipes and
+  /// subscriptions.
   static constexpr std::size_t reserve = 2048;
 
   void add(std::shared_ptr<call> one);
-  /// The transport has not taken it, or has lost it: it stands again before all that were added after it, but urgent ones.
+  /// Requeues a call that the transport has rejected or lost. It goes ahead of all later calls that are not urgent.
   void put_back(std::shared_ptr<call> one);
-  /// Of a call that ends while its stage is `queued`. It keeps its place until next() comes by.
+  /// Records that a call has completed in the stage `queued`. It stays in the queue until next() reaches it.
   void ends(const call& one) noexcept;
-  /// The first for which there is room beside those in flight; null where there is none.
-  /// @param ended  gets the calls on the way there that have ended: they may take user code along.
+  /// Takes the first call that the limits on requests in flight allow, or returns null.
+  /// @param ended  Receives the completed calls that were skipped, because their destructors may run user code.
   [[nodiscard]] std::shared_ptr<call> next(const in_flight_table& sent, std::size_t max_in_flight, calls& ended);
-  /// Takes out those that `wanted` says, in their order. Their stage stays: users' calls count until ends().
+  /// Removes and returns the calls that match `wanted`, in order. Their stage does not change, and the application's
+  /// calls count until ends().
   calls take_if(bool (*wanted)(const call&));
   /// Likewise takes out the application's writes whose places are between `first` and `last`, inclusive.
   calls take_writes(std::uint64_t first, std::uint64_t last);
   [[nodiscard]] std::uint64_t last_place() const noexcept { return places_; }
 
-  /// Counts what may make a transport take requests again: session events, new links.
+  /// Counts the events after which a transport may accept requests again: session events and new transports.
   [[nodiscard]] std::uint64_t epoch() const noexcept { return epoch_; }
   void transport_changed() noexcept {
     ++epoch_;
     awaits_reply_ = false;
   }
-  /// The transport has taken nothing in this epoch, and will not before the next.
+  /// The transport has rejected a request in this epoch, and will accept none before the next epoch.
   void refused_in(std::uint64_t epoch) noexcept { refused_in_ = epoch; }
 
   /// While the queue is held, only urgent calls are sent. The others keep their order.
@@ -47,9 +50,9 @@ class call_queue {
   [[nodiscard]] bool has_to_send() const noexcept {
     return refused_in_ != epoch_ && (!urgent_.empty() || (!others_.empty() && (!held() || others_.front()->urgent)));
   }
-  /// Calls of users that have not ended.
+  /// Returns the number of the application's calls that are queued and have not completed.
   [[nodiscard]] std::size_t users() const noexcept { return users_; }
-  /// All but the urgent ones, which have no deadline and leave no watch.
+  /// Visits all calls except the urgent ones, which have no deadline and set no watch.
   template <typename Visitor>
   void for_each(Visitor&& visit) const {
     for (const auto& one : others_) visit(one);

@@ -11,12 +11,13 @@
 
 namespace zkr::detail {
 
-/// The library's own places for a task.
+/// The library's own execution contexts.
 enum class lane : std::uint8_t { inner_strand, scheduler, loss_thread };
 
-/// Everything that a part of the client core can learn from or ask of its surroundings. A part has no I/O, lock or timer, and knows
-/// no other part. The core implements this interface, and calls the parts with its lock held; a unit test records the requests
-/// instead. No function runs user code before the core has released its lock.
+/// The interface through which a part of the client core reads the core's state and requests side effects. A part has
+/// no I/O, lock or timer, and knows no other part. The core implements this interface, and calls the parts with its
+/// lock held; a unit test records the requests instead. No function runs user code before the core has released its
+/// lock.
 class effects {
  public:
   using task = unique_function<void()>;

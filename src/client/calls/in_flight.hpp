@@ -7,7 +7,7 @@
 
 namespace zkr::detail {
 
-/// The requests that a transport holds, by the numbers under which it answers. Not synchronised.
+/// The requests that a transport holds, indexed by the IDs in its replies. It is not thread-safe.
 class in_flight_table {
  public:
   std::uint64_t add(std::shared_ptr<call> one) {
@@ -32,7 +32,7 @@ class in_flight_table {
     return std::uint64_t{place.use} << 32U | index;
   }
 
-  /// Ends a number's use. @return the call, or nothing where the number is not in use.
+  /// Frees an ID and returns its call. Returns null if the ID is not in use.
   std::shared_ptr<call> take(std::uint64_t id) {
     const auto index = static_cast<std::uint32_t>(id);
     if (index >= slots_.size() || !slots_[index].used || slots_[index].use != id >> 32U) return nullptr;
@@ -45,7 +45,7 @@ class in_flight_table {
     return std::move(place.what);
   }
 
-  /// Ends the use of all numbers. @return the calls, in the order in which they were sent as far as that is known.
+  /// Frees all IDs and returns the calls in the order of their slots, which need not be the order of sending.
   std::vector<std::shared_ptr<call>> take_all() {
     std::vector<std::shared_ptr<call>> all;
     for (std::uint32_t index = 0; index < slots_.size(); ++index) {

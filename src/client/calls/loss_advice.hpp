@@ -36,7 +36,7 @@ class loss_advice {
   static constexpr std::size_t small_bytes = 4096;
 
   std::size_t largest_sent_ = 0;                    // on this connection
-  std::size_t accepted_ = std::size_t{256} << 10U;  // at first the smallest jute.maxbuffer that is supported
+  std::size_t accepted_ = std::size_t{256} << 10U;  // initially the smallest supported jute.maxbuffer
 };
 
 }  // namespace zkr::detail

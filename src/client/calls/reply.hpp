@@ -6,13 +6,13 @@
 
 namespace zkr::detail {
 
-/// Whether a transport has made up the code, so that the request or its reply may have been lost at any point.
+/// Whether the code comes from the transport itself, so that the request or its reply may have been lost at any point.
 [[nodiscard]] inline bool lost_on_the_way(errc code) noexcept {
   return code == errc::connection_loss || code == errc::operation_timeout || code == errc::runtime_inconsistency ||
          code == errc::session_expired || code == errc::closing || code == errc::auth_failed;
 }
 
-/// How a transport has ended a request. The references are valid only during that event.
+/// A transport's result for a request. The references are valid only during that event.
 struct call_reply {
   errc code;
   const wire::reply& body;

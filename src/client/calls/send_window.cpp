@@ -103,7 +103,8 @@ void send_window::on_reply(request_weight one, const stamp& sent, std::size_t re
     size_.large_reads = std::max(initial.bytes * one.reads / reply_bytes,
                                  in_target(std::max(one.reads, sent.in_flight.large_reads), now - sent.began));
   }
-  // Where one znode was huge, others may be. The window expects another one within as many reads as it has seen since.
+  // If one znode was huge, others may be too. The window expects the next one within as many reads as it has seen
+  // since.
   const auto measured =
       std::min(in_target(sent.in_flight.reads, now - sent.began), in_target(reads_since_long_reply_, long_reply_));
   // If replies are late although they are small, the server is slow, and a narrower window would not help.

@@ -10,7 +10,8 @@
 
 namespace zkr::detail {
 
-/// How much one or more requests ask of a connection. The client cannot know the size of a reply, so it counts reads instead.
+/// The load that one or more requests put on a connection. The client cannot know the size of a reply, so it counts
+/// reads instead.
 struct request_weight {
   std::size_t reads = 0;        ///< The znodes whose data or children the replies carry.
   std::size_t bytes = 0;        ///< The size of the requests.
@@ -58,7 +59,7 @@ class send_window {
  private:
   struct large_group {
     std::size_t key;
-    std::size_t small_reads;  ///< Since its last large one.
+    std::size_t small_reads;  ///< The number of small reads since the group's last large read.
   };
 
   request_weight size_ = initial;
@@ -66,7 +67,7 @@ class send_window {
   std::size_t received_bytes_ = 0;
   duration long_reply_{};  ///< The duration of the latest reply that blocked the connection for more than T/20.
   std::size_t reads_since_long_reply_ = 0;
-  duration round_trip_{};  ///< That of the quickest write or, before the first write, of the quickest read.
+  duration round_trip_{};  ///< The time of the quickest write or, before the first write, of the quickest read.
   bool has_written_ = false;
   time_point progress_at_;    ///< The time of the last reply, or of a later request to an idle connection.
   time_point stale_at_;       ///< From this time on, the measurement behind `size_.reads` no longer counts.

@@ -28,7 +28,7 @@ constexpr std::size_t universal = optional_requests.size();
 /// How many tests in a row must end with a closed connection.
 constexpr std::uint8_t conclusive_hang_ups = 2;
 
-/// The place in `optional_requests` by opcode, because every request looks it up.
+/// Maps an opcode to its index in `optional_requests`. Every request needs this lookup.
 constexpr auto feature_indexes = [] {
   std::array<std::uint8_t, 128> indexes{};
   indexes.fill(universal);

@@ -12,12 +12,12 @@
 
 namespace zkr::detail {
 
-/// Why the client watches the fate of a request that it has sent.
+/// What the outcome of a request can reveal about the server's support for its type.
 enum class support_role : std::uint8_t {
   none,
   unproven,  ///< The server has not yet answered a request of this type on this connection.
   trial,     ///< The same, and the server may well close the connection. No write is in flight beside it.
-  test,      ///< It is in flight alone, directly after a check, so a closed connection is probably the answer to it.
+  test,      ///< It is in flight alone, directly after a check, so it has probably caused any disconnection.
   check,     ///< A read of the root, in flight alone. It shows whether the connection works.
   flags,     ///< A read of ClickHouse Keeper's feature flags, in flight alone.
 };

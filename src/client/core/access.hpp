@@ -10,11 +10,10 @@ namespace detail {
 inline const std::shared_ptr<client_core> no_core;
 }  // namespace detail
 
-/// The library's own way from the public handles to the core.
+/// Gives the library access to the core of a public handle.
 class recipe_access {
  public:
-  /// Nothing where there is none any more: after a move, and in a forked child, to which nothing of its parent's clients
-  /// belongs.
+  /// Returns null if the handle was moved from, and in a forked child, which must not use its parent's clients.
   [[nodiscard]] static const std::shared_ptr<detail::client_core>& core(const operations& of) noexcept {
     return !of.core_ || of.core_->forked() ? detail::no_core : of.core_;
   }
@@ -38,8 +37,8 @@ class client_access {
     if (!session) return session.error();
     return session_ticket(session->id, session->password, session->timeout);
   }
-  /// Whether the client counts on its session at this moment: what its grants rest on (docs/recipes/leases.md).
-  /// Only the part of the lease before `limit`, by the client's clock, counts.
+  /// Whether the lease of the session, on which all grants depend, is valid now (docs/recipes/leases.md). Only the part
+  /// of the lease before `limit`, by the client's clock, counts.
   [[nodiscard]] static bool lease_in_force(const client& of, time_point limit = no_deadline) {
     const auto& core = recipe_access::core(of);
     return core && std::min(lease_end(of), limit) > core->runtime().clock().now();
@@ -52,7 +51,7 @@ class client_access {
     const bool known = session.state == session_state::connected || session.state == session_state::suspended;
     return known ? core->lease_of(session.generation)->valid_until.load() : time_point::min();
   }
-  /// client::connect over another transport than libzookeeper: for simulations and tests.
+  /// client::connect with the given transport. Simulations and tests pass their own.
   [[nodiscard]] static result<client> connect(client_options options, const transport::factory& make_transport,
                                               const call_options& wait = {}, const detail::crash_guard& guard = {},
                                               std::int32_t chroot_permissions = 0, std::string* last_attempt = nullptr);

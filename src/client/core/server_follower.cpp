@@ -12,15 +12,16 @@
 #include "core/thread.hpp"
 #include "transport/resolver.hpp"
 
-// ZooKeeper's dynamic configuration (3.5): a node that every server has, outside of any chroot.
+// ZooKeeper's dynamic configuration (since 3.5). Every server has this znode, outside any chroot.
 namespace zkr::detail {
 namespace {
 
 constexpr std::string_view configuration = "/zookeeper/config";
-/// It changes when somebody changes the ensemble.
+/// The polling interval for the configuration, which changes only when the ensemble is reconfigured.
 constexpr auto between_looks = std::chrono::minutes(1);
 
-/// The value of the line "version=", which changes with each `reconfig`. Without that line, the whole text stands for it.
+/// Returns the line "version=...", which changes with each `reconfig`. If there is no such line, returns the whole
+/// text.
 std::string version_of(std::string_view text) {
   for (auto rest = text; !rest.empty();) {
     if (const auto line = take_until(rest, '\n'); line.starts_with("version=")) return std::string(line);
@@ -108,7 +109,7 @@ class server_follower final : public session_listener, public std::enable_shared
     try {
       start_thread("zkr-resolve", std::move(change)).detach();
     } catch (const std::system_error&) {
-      busy_ = false;  // the next look tries again
+      busy_ = false;  // The next poll tries again.
     }
   }
 

@@ -9,7 +9,7 @@ namespace zkr::detail {
 
 /// How to close a session whose own transport had no connection, or has received no reply in time.
 struct second_close {
-  transport::transport_options transport;  ///< They name the session.
+  transport::transport_options transport;  ///< These options identify the session.
   std::vector<auth_entry> auth;
   time_point last_attempt = {};  ///< When to stop waiting for a server.
   unsigned requests = 0;         ///< How many requests close_again() has made.

@@ -19,7 +19,7 @@ enum class shutdown_phase : std::uint8_t {
   closed,
 };
 
-/// The part of the core that knows how far a close has come. It counts the *accepted work*: the writes that recipes have
+/// The part of the core that tracks the progress of a close. It counts the *accepted work*: the writes that recipes have
 /// accepted from the application and have not stored yet. The core runs the returned tasks without its lock.
 class shutdown_state {
  public:
@@ -35,7 +35,7 @@ class shutdown_state {
     if (std::exchange(phase_, next) == shutdown_phase::open) began_ = now;
   }
 
-  /// @param hurry If it is not empty, take_hurries() returns it, because the work does not end by itself.
+  /// @param hurry Tells work that does not end by itself to finish now. It may be empty. take_hurries() returns it.
   [[nodiscard]] ticket add_work(task hurry) {
     work_.emplace(++last_ticket_, std::move(hurry));
     return last_ticket_;

@@ -11,16 +11,16 @@
 #include "client/core/typed_call.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 
-// What the operations have in common: how each becomes a call, in its blocking and its asynchronous form.
+// Helpers that turn an operation into a call, in its blocking and its asynchronous form.
 namespace zkr::detail {
 
-/// Where and how a call's answer is wanted.
+/// Where and how a call's result is delivered.
 struct delivery {
-  std::shared_ptr<strand> where = nullptr;    ///< Unset: at once, for a caller who waits.
+  std::shared_ptr<strand> where = nullptr;    ///< If it is null, the result is delivered at once, to a blocked caller.
   std::shared_ptr<strand> watches = nullptr;  ///< Where the handler of a one-shot watch runs.
   std::uint64_t generation = 0;
   bool internal = false;
-  bool blocking = false;  ///< Waits for room instead of giving `overloaded`.
+  bool blocking = false;  ///< The call waits instead of failing with `overloaded`.
 };
 
 template <typename T, typename Encode, typename Decode>
@@ -57,8 +57,8 @@ result<T> blocking(const operations& self, std::string_view what, Start start) {
   });
 }
 
-/// The asynchronous form: `start` gets the caller's handler, to be run where the handlers of `self` run. A handle without
-/// a client (moved from) has no such place: the handler then runs at once.
+/// The asynchronous form: `start` gets the caller's handler, which runs on the strand of `self`. A moved-from handle
+/// has no strand, so its handler runs at once.
 template <typename T, typename Start>
 void handled(const operations& self, std::string_view what, handler<T> done, Start start) {
   const auto core = recipe_access::core(self);  // a copy: the handle may be destroyed by its own handler

@@ -8,7 +8,8 @@
 
 namespace zkr::detail {
 
-/// A call with a result of type T: `Encode` makes the request out of the call, `Decode` the result out of the reply.
+/// A call with a result of type T. `Encode` builds the request from the call, and `Decode` builds the result from the
+/// reply.
 template <typename T, typename Encode, typename Decode>
 class typed_call : public call {
  public:
@@ -22,14 +23,14 @@ class typed_call : public call {
     } else {
       try {
         outcome_.emplace(decode_(body));
-      } catch (const std::bad_variant_access&) {  // a transport's mistake, not the caller's
+      } catch (const std::bad_variant_access&) {  // The transport has passed a reply of the wrong type.
         outcome_.emplace(error(errc::marshalling_error, name, path));
       }
     }
   }
   void fail(error why) override { outcome_.emplace(std::move(why)); }
   void deliver() override {
-    // The handler goes before the call does: it may own what the call's last reference would otherwise keep.
+    // Destroy the handler now, so that its captures do not live until the last reference to the call is gone.
     auto done = std::move(done_);
     if (done) done(*std::move(outcome_));
   }

@@ -15,9 +15,9 @@ enum class alarm : std::uint8_t {
   retry,          ///< A throttled request of the client's own is due again.
   session_loss,   ///< A suspended session counts as lost.
   reopen,         ///< The client opens its next transport.
-  attempt,        ///< The client stops naming an earlier session.
+  attempt,        ///< The client stops sending an earlier session's ID in handshakes.
   chroot_check,   ///< The client repeats a throttled check of the chroot.
-  stray_search,   ///< The client repeats an interrupted search for strays.
+  stray_search,   ///< The client repeats an interrupted search for stray ephemeral znodes.
   watch_poll,     ///< The client polls znodes whose watches have been silent.
   watch_cleanup,  ///< The client removes watches whose owners are gone.
   renewal,        ///< A heartbeat is due.

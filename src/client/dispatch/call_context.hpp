@@ -7,7 +7,7 @@ class no_blocking {
  public:
   no_blocking() noexcept { ++depth(); }
   ~no_blocking() {
-    if (depth() != 0) --depth();  // it is 0 where this thread was forked meanwhile
+    if (depth() != 0) --depth();  // It is 0 in a child that was forked inside this scope.
   }
   no_blocking(const no_blocking&) = delete;
   no_blocking& operator=(const no_blocking&) = delete;

@@ -7,7 +7,7 @@
 namespace zkr::detail {
 namespace {
 
-constexpr std::size_t most_pieces = 16;  // then whoever came here has waited long enough
+constexpr std::size_t most_pieces = 16;  // Further tasks go to the scheduler, so that the caller is not delayed.
 
 }  // namespace
 
@@ -21,7 +21,7 @@ deferred_work::deferred_work() noexcept : outer_(of_this_thread() == nullptr) {
 }
 
 deferred_work::~deferred_work() {
-  if (!outer_ || of_this_thread() != this) return;  // the second in a forked child: this is its parent's
+  if (!outer_ || of_this_thread() != this) return;  // The second test skips the parent's work in a forked child.
   for (std::size_t i = 0; i < all_.size() && i < most_pieces; ++i) std::exchange(all_[i].work, nullptr)();
   of_this_thread() = nullptr;
   for (std::size_t i = most_pieces; i < all_.size(); ++i) all_[i].threads->clock().post(std::move(all_[i].work));
@@ -29,7 +29,7 @@ deferred_work::~deferred_work() {
 
 void inner_executor::execute(unique_function<void()> work) {
   auto* const here = deferred_work::of_this_thread();
-  // A simulated runtime decides itself what comes when.
+  // A simulated runtime decides the order of all tasks itself.
   if (here == nullptr || !threads_->may_block()) return threads_->clock().post(std::move(work));
   if (here->all_.empty()) here->all_.reserve(4);
   here->all_.push_back({threads_, std::move(work)});

@@ -8,8 +8,8 @@
 
 namespace zkr::detail {
 
-/// While it lives, what clients have to do between their calls waits on this thread, and is done at its end: no other thread
-/// has to wake up for it. For places without any lock. Of two, one in the other, the outer one does the work.
+/// Defers the clients' internal work on this thread until the end of the scope, so that no other thread has to wake up
+/// for it. Use it only where no lock is held. If scopes are nested, the outermost one runs the work.
 class deferred_work {
  public:
   deferred_work() noexcept;
@@ -32,7 +32,7 @@ class deferred_work {
   std::vector<waiting> all_;
 };
 
-/// Where clients do what is to be done between their calls: see deferred_work, or else on the scheduler.
+/// Runs a client's internal work at the end of the current deferred_work scope, or else on the scheduler.
 class inner_executor final : public executor {
  public:
   explicit inner_executor(std::shared_ptr<runtime> threads) : threads_(std::move(threads)) {}

@@ -100,7 +100,8 @@ void dispatcher::post_to_loss_thread(unique_function<void()> task) {
   post_counted(runtime().loss_clock(), &counts::loss_tasks, std::move(task));
 }
 
-// Both threads may be in the middle of an alarm or a reply, which nothing counts. A counted task that follows it stands for it.
+// Both threads may be handling an alarm or a reply, which is not counted as work. A counted task is queued after it, so
+// waiting for that task covers it too.
 void dispatcher::complete_open_soon(std::weak_ptr<void> owner) {
   post_to_loss_thread({});
   post_counted(runtime().clock(), &counts::tasks, [this, work = work_, owner = std::move(owner)] {
@@ -110,8 +111,8 @@ void dispatcher::complete_open_soon(std::weak_ptr<void> owner) {
   });
 }
 
-// A true result may still be on its way through a strand, so each completion waits until its strand is idle. Returns false if
-// there was nothing to complete.
+// The operation's real result may still be queued on a strand, so each completion waits until its strand is idle.
+// Returns false if there was nothing to complete.
 bool dispatcher::complete_open(bool including_close) {
   bool has_found = false;
   for (const auto& known : take_open()) {

@@ -13,17 +13,17 @@
 
 namespace zkr::detail {
 
-/// Opens once; threads wait for that. Shared: open() may still be in it when a wait has ended.
+/// A one-shot latch. Hold it in a shared_ptr, because open() may still be running when a wait has returned.
 ///
-/// Every blocking call has one. It costs two calls of the kernel, one on each side; a condition variable costs a third, for the
-/// mutex that it takes again.
+/// Every blocking call has one. It costs two system calls, one on each side. A condition variable would cost a third,
+/// to reacquire its mutex.
 class gate {
  public:
   void open() noexcept {
     if (state_.exchange(opened) == waited_for) ask_kernel(FUTEX_WAKE_PRIVATE, INT_MAX, nullptr);
   }
   void wait() noexcept { (void)wait_until(no_deadline); }
-  /// @return true where it is open. The one wait with a timer of its own: for a session's end on the server.
+  /// Returns false on timeout. Only the wait for the close of a session has such a timer of its own.
   bool wait_for(duration longest) noexcept { return wait_until(deadline_after(boot_clock::now(), longest)); }
 
  private:

@@ -7,8 +7,8 @@
 
 namespace zkr::detail {
 
-/// The runtime that a new client uses: the given one, or the shared one where none was given, or one from before a fork,
-/// whose threads are the parent's.
+/// Returns the runtime for a new client. That is `given`, unless it is null or was created before a fork, so that its
+/// threads are the parent's. In these cases it is the shared default runtime.
 [[nodiscard]] std::shared_ptr<runtime> runtime_here(std::shared_ptr<runtime> given);
 
 /// Returns a pointer that keeps the runtime valid, but does not keep its threads running.

@@ -12,7 +12,7 @@
 namespace zkr::detail {
 
 int& no_blocking::depth() noexcept {
-  thread_local per_thread<int> depth;  // who was forked in a callback is not in one
+  thread_local per_thread<int> depth;  // A child that was forked inside a callback starts at 0.
   return depth.get();
 }
 
@@ -30,7 +30,7 @@ bool strand::claim_visit() noexcept {
   return !waiting_.empty() && !is_running_ && serving_ == 0 && !std::exchange(has_visit_, true);
 }
 
-/// Keeps the executor away from the strand's work while it exists.
+/// Keeps the executor from running the strand's work while this object exists.
 class strand::service {
  public:
   explicit service(strand& of) : of_(of) {
@@ -61,7 +61,8 @@ void strand::serve(unique_function<void(unique_function<void()>)> start) {
   while (!is_finished) is_running_ || waiting_.empty() ? changed_.wait(lock) : run_batch(lock);
 }
 
-/// What the executor is given: it drains the strand, or tells it that it never will.
+/// The task that the executor receives. It drains the strand, or drops the strand's work if it is destroyed without
+/// having run.
 class strand::visit {
  public:
   explicit visit(std::shared_ptr<strand> of) noexcept : of_(std::move(of)) {}
@@ -107,7 +108,7 @@ void strand::when_idle(unique_function<void()> then) {
   then();
 }
 
-// The caller still has the strand, so the work that the functions push only waits.
+// The caller is still running the strand, so any work that the callbacks push is only queued.
 void strand::report_idle(std::unique_lock<std::mutex>& lock) {
   while (waiting_.empty() && !on_idle_.empty()) {
     auto all = std::exchange(on_idle_, {});
@@ -117,7 +118,8 @@ void strand::report_idle(std::unique_lock<std::mutex>& lock) {
   }
 }
 
-// Unlocks the strand. If no work is left, the strand stops counting, and a detached one gives up what it needed.
+// Unlocks the strand. If no work is left, the strand no longer counts as a task, and a detached strand releases
+// `needs_`.
 void strand::leave(std::unique_lock<std::mutex> lock) {
   if (has_work() || origin_.inherited()) return;
   const auto released = detached_ ? std::move(needs_) : nullptr;
@@ -164,7 +166,7 @@ void strand::drop() {
 }
 
 void strand::run_batch(std::unique_lock<std::mutex>& lock) {
-  constexpr std::size_t few_handlers = 4;  // what these ask for goes at once
+  constexpr std::size_t few_handlers = 4;  // The requests of this many handlers are sent at once, without batching.
   ZKRECIPES_EXPECT(!is_running_ && running_.empty());
   is_running_ = true;
   running_.swap(waiting_);
@@ -200,7 +202,7 @@ void strand::drain() {
     has_visit_ = false;
     if (serving_ == 0) run_batch(lock);
     if (!claim_visit()) return leave(std::move(lock));
-  } while (!hand_to_executor());  // Other work on the executor comes in between.
+  } while (!hand_to_executor());  // Going through the executor lets its other tasks run in between.
 }
 
 }  // namespace zkr::detail

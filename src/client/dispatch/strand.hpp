@@ -14,17 +14,17 @@
 
 namespace zkr::detail {
 
-/// Runs work one piece at a time, in the order in which it was pushed, on an executor that may be concurrent.
+/// Runs tasks one at a time, in the order in which they were pushed, on an executor that may be concurrent.
 ///
-/// push() calls nothing, so it may be called under a lock; whoever pushed calls kick() later, without one. Where the
-/// executor drops what it was given, the work that waits is dropped too, and with it all that it holds. In a forked child,
-/// the strand takes no work, and the tasks that an executor has inherited do nothing.
+/// push() runs no callback, so it may be called under a lock. The caller then calls kick() without the lock. If the
+/// executor discards its task, the queued work is destroyed too, with all that it holds. In a forked child, the strand
+/// accepts no work, and the tasks that an executor has inherited do nothing.
 class strand final : public executor, public std::enable_shared_from_this<strand> {
  public:
   using report = std::function<void(std::string_view what)>;
 
   /// @param where         kept alive until the last piece of work is done, which may outlive the client that made it.
-  /// @param on_exception  told of exceptions that leave the work.
+  /// @param on_exception  receives the exceptions that the work throws.
   /// @param needs         kept alive until the strand is detached and idle.
   /// @param counted_in    if it is not null, it counts the strand as one task for as long as the strand has work.
   strand(std::shared_ptr<executor> where, report on_exception, std::shared_ptr<void> needs = nullptr,
@@ -34,10 +34,10 @@ class strand final : public executor, public std::enable_shared_from_this<strand
         counted_in_(std::move(counted_in)),
         needs_(std::move(needs)) {}
 
-  /// @return true where kick() is needed.
+  /// Returns true if the caller must call kick().
   [[nodiscard]] bool push(unique_function<void()> work);
   void kick();
-  /// Both at once.
+  /// Calls push(), and kick() if that is needed.
   void run(unique_function<void()> work) {
     if (push(std::move(work))) kick();
   }
@@ -68,7 +68,7 @@ class strand final : public executor, public std::enable_shared_from_this<strand
   void report_idle(std::unique_lock<std::mutex>& lock);
   void leave(std::unique_lock<std::mutex> lock);
 
-  static constexpr std::size_t most_room_kept = 1024;  // pieces of work; more is given back after a flood
+  static constexpr std::size_t most_room_kept = 1024;  // in tasks; a larger buffer is freed after a burst
   const std::shared_ptr<executor> where_;
   const report on_exception_;
   const std::shared_ptr<work_count> counted_in_;
@@ -84,7 +84,8 @@ class strand final : public executor, public std::enable_shared_from_this<strand
   bool is_running_ = false;  // guarded by mutex_
   bool is_counted_ = false;  // guarded by mutex_
   int serving_ = 0;          // guarded by mutex_: the threads in serve()
-  std::vector<unique_function<void()>> running_;  // of run_batch() alone; a member, to keep its room for the next one
+  // Only run_batch() uses it. It is a member so that its capacity is reused.
+  std::vector<unique_function<void()>> running_;
 };
 
 }  // namespace zkr::detail

@@ -39,7 +39,7 @@ class work_count {
     --(now_.*which);
     changed_.notify_all();
   }
-  /// Calls `then` as the end of the last task of either kind. The caller must be such a task.
+  /// Calls `then` when the last task of either kind finishes. The caller must be such a task.
   void after_last_task(unique_function<void()> then) {
     const std::scoped_lock lock(mutex_);
     then_ = std::move(then);

@@ -64,7 +64,8 @@ class lease {
   [[nodiscard]] bool link_ready(time_point now, time_point beyond) const noexcept;
   /// Returns the earliest time from `now` on at which transactions can extend the lease, or no_deadline without a j.
   [[nodiscard]] time_point renewable_at(time_point now) const noexcept;
-  /// Whether renewals can keep more than `least` of the lease left, until a request of `now` can support it.
+  /// Whether renewals can keep more than `least` of the lease left until a request that is sent at `now` can serve as
+  /// j.
   [[nodiscard]] bool can_keep(time_point now, duration least) const noexcept;
 
  private:

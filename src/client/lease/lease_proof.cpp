@@ -5,10 +5,10 @@
 namespace zkr::detail {
 namespace {
 
-/// Whether a request that is answered so may not even have reached the server's processors.
+/// Whether a request with this code may not even have reached the server's request processors.
 bool says_nothing(errc code) noexcept { return code != errc::ok && !is_leaders_decision(code); }
 
-/// Whether the leader has refused one of the operations. What stands beside it is a filler.
+/// Whether the leader has rejected one of the operations. The results of the other operations are placeholders.
 bool has_refusal(const wire::multi_reply& all) noexcept {
   const auto refused = std::find_if(all.results.begin(), all.results.end(), [](const auto& result) {
     const auto* failed = std::get_if<wire::error_result>(&result);
@@ -19,10 +19,11 @@ bool has_refusal(const wire::multi_reply& all) noexcept {
 
 }  // namespace
 
-// All of KeeperException.Code, and what else libzookeeper makes. No default: a code that is added has to be thought about.
+// Lists all of KeeperException.Code and libzookeeper's own codes. There is no default, so that a new code must be
+// classified.
 bool is_leaders_decision(errc code) noexcept {
   switch (code) {
-    // PrepRequestProcessor, which runs on the leader, compares an operation with the tree, and has it fail so.
+    // PrepRequestProcessor, which runs on the leader, returns these when it checks an operation against the tree.
     case errc::no_node:
     case errc::no_auth:
     case errc::bad_version:
@@ -30,11 +31,11 @@ bool is_leaders_decision(errc code) noexcept {
     case errc::node_exists:
     case errc::not_empty:
     case errc::invalid_acl:
-    case errc::bad_arguments:  // a path, or an empty transaction
+    case errc::bad_arguments:  // an invalid path, or an empty transaction
     case errc::quota_exceeded: return true;
 
-    // Any server by itself, also one that is cut off: it is overloaded, too old, or knows no better.
-    case errc::throttled:  // FinalRequestProcessor: the request was passed on to nobody
+    // Any server can return these by itself, even a partitioned one, for example if it is overloaded or too old.
+    case errc::throttled:  // from FinalRequestProcessor; the request was not forwarded
     case errc::unimplemented:
     case errc::request_timeout:
     case errc::not_read_only:
@@ -45,23 +46,25 @@ bool is_leaders_decision(errc code) noexcept {
     case errc::new_config_no_quorum:
     case errc::auth_failed:
     case errc::session_closed_require_auth:
-    // Something went wrong on the way, who knows where.
+    // These failures can arise at any stage.
     case errc::system_error:
     case errc::runtime_inconsistency:
     case errc::data_inconsistency:
     case errc::marshalling_error:
     case errc::api_error:
-    // The library below, for requests without an answer (ClickHouse Keeper sends the first two, for the same reason).
+    // The transport returns these for requests without a reply. ClickHouse Keeper sends the first two for the same
+    // reason.
     case errc::operation_timeout:
     case errc::connection_loss:
     case errc::invalid_state:
     case errc::invalid_callback:
     case errc::closing:
     case errc::nothing:
-    // The session is over, or another connection's. Whoever asks knows what to do; a proof it is not.
+    // The session has expired or moved to another connection. The caller handles that, and it proves nothing for the
+    // lease.
     case errc::session_expired:
     case errc::session_moved:
-    // No refusal, and ours.
+    // Success, and this library's own codes.
     case errc::ok:
     case errc::timed_out:
     case errc::cancelled:

@@ -7,19 +7,19 @@
 
 namespace zkr::detail {
 
-/// What an answer proves of the session whose request it answers (docs/recipes/leases.md).
+/// What a reply proves about its session (docs/recipes/leases.md).
 enum class lease_proof : std::uint8_t {
-  nothing,  ///< No request of this kind has got anywhere, as far as anybody can tell: neither renews a lease nor ends it.
-  heard,    ///< The server that was asked has heard of the session.
-  commit,  ///< The leader has decided, and a majority has what it decided: done, or refused.
+  nothing,  ///< The request may not have been processed. The reply neither renews nor ends a lease.
+  heard,    ///< The connected server has seen the session's activity.
+  commit,   ///< A quorum has committed the leader's decision, whether it is a success or a failure.
 };
 
-/// Whether the leader alone gives this code, as the result of one operation of a transaction: then the transaction was
-/// committed, as one that has failed.
+/// Whether only the ZooKeeper leader returns this code for an operation of a transaction. If so, the transaction was
+/// committed as a failure.
 [[nodiscard]] bool is_leaders_decision(errc code) noexcept;
 
-/// @param code  of the whole answer.
-/// @param body  of a transaction that has failed: a multi_reply, with results where the server gave any.
+/// @param code  The code of the whole reply.
+/// @param body  For a failed transaction, a multi_reply with the results that the server has sent, if any.
 [[nodiscard]] lease_proof proof_of(wire::opcode asked, errc code, const wire::reply& body) noexcept;
 
 }  // namespace zkr::detail

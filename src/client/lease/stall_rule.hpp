@@ -6,18 +6,19 @@
 
 namespace zkr::detail {
 
-/// When a server that leaves a heartbeat unanswered is left for another (docs/recipes/leases.md). Pure: every time is an argument.
+/// Decides when the client leaves a server that does not answer a heartbeat (docs/recipes/leases.md). It reads no
+/// clock.
 ///
-/// It is left after T/3. Where holders would be warned before the next server has renewed their lease it is left earlier:
-/// 3/20 T ahead of the warning, if it has had T/20 to answer. If the whole ensemble is slow, no server is better. Until
-/// a server has answered promptly, the next move therefore waits for T, and that interval doubles with each move, up to 16 T.
-/// It starts again at T after a further interval without a move.
+/// The client leaves after T/3. If holders would be warned before the next server has renewed their lease, it leaves
+/// earlier: 3/20 T before the warning, provided that the server has had T/20 to answer. If the whole ensemble is slow,
+/// no server is better. Until a server has answered promptly, the next move therefore waits for T, and that interval
+/// doubles with each move, up to 16 T. It starts again at T after a further interval without a move.
 class stall_rule {
  public:
-  /// @param sent   when the heartbeat that has no answer was sent.
-  /// @param lease  until when the grants that it renews are certain; time_point::min() where there are none.
-  /// @param warn   how long before that their holders are warned.
-  /// @return       when to leave; may have passed.
+  /// @param sent   when the unanswered heartbeat was sent.
+  /// @param lease  the end of the grants' lease, or time_point::min() if there are no grants.
+  /// @param warn   how long before that end the holders are warned.
+  /// @return       when to leave, which may be in the past.
   [[nodiscard]] time_point leave_at(time_point sent, duration timeout, time_point lease, duration warn) const noexcept {
     sent = std::max(sent, heard_);
     auto at = sent + timeout / 3;
@@ -30,14 +31,14 @@ class stall_rule {
   /// The server has sent bytes that the heartbeat has to wait for. Its time to answer starts again.
   void heard(time_point now) noexcept { heard_ = now; }
 
-  /// The server was left.
+  /// Records that the client has left the server.
   void left(time_point now, duration timeout) noexcept {
     const bool calm = interval_ == duration::zero() || now >= not_before_ + interval_;
     interval_ = calm ? timeout : std::min(2 * interval_, 16 * timeout);
     not_before_ = now + interval_;
   }
 
-  /// A heartbeat was answered after so long. Where that is not slow, the last move was worth it.
+  /// Records the round trip of a heartbeat. A prompt reply shows that the last move has helped, and resets the backoff.
   void answered(duration took, duration timeout) noexcept {
     if (took >= timeout / 20) return;
     interval_ = duration::zero();

@@ -6,7 +6,7 @@
 // them. docs/design/sessions.md has the reasons.
 namespace zkr::detail {
 
-/// How long a client may keep naming a session that it cannot use. Each such handshake renews the session.
+/// How long a client may keep sending the ID of a session that it cannot use. Each such handshake renews the session.
 [[nodiscard]] constexpr duration period_of_attempts(duration session_timeout) noexcept { return session_timeout / 2; }
 
 /// Whether the next request to close a session does without credentials. Few servers need any for that, and bad ones would

@@ -7,7 +7,7 @@
 
 namespace zkr::detail {
 
-/// What a session is resumed with.
+/// The data that is needed to resume a session.
 struct session_identity {
   std::int64_t id = 0;
   transport::session_password password{};
@@ -52,7 +52,7 @@ class earlier_session {
   }
 
  private:
-  /// Together they last as long as a session that no attempt has reached: its timeout and a tick.
+  /// This many periods last as long as a session that no attempt has reached: its timeout plus a tick.
   static constexpr unsigned most_periods = 3;
   static constexpr unsigned most_close_requests = 20;
 

@@ -79,7 +79,8 @@ bool ephemeral_budget::remove(std::string_view path) {
 
 bool ephemeral_budget::begin_recount(std::size_t bytes, time_point submitted, time_point now) {
   if (bytes > limit_ || submitted <= state_.recounted_at) return false;
-  // A recount that has made much room is paid for by the creates that have filled that room again.
+  // The rate limit is reset if the last recount has freed much space, because many creates were needed to fill it
+  // again.
   if (state_.rested_at < now || state_.freed > limit_ / 8) state_.rested_at = now;
   if (state_.rested_at > now + (recount_burst - 1) * recount_interval) return false;
   state_.rested_at += recount_interval;
@@ -105,7 +106,7 @@ std::optional<ephemeral_budget::question> ephemeral_budget::next_question() {
 
 void ephemeral_budget::take_answer(const question& asked, const answer& found) {
   --state_.asked;
-  if (found.code != errc::ok && found.code != errc::no_node) return;  // What cannot be checked still counts.
+  if (found.code != errc::ok && found.code != errc::no_node) return;  // A znode that cannot be checked still counts.
   switch (asked.what) {
     case question::kind::fence:
     case question::kind::remove: return;
@@ -120,7 +121,8 @@ void ephemeral_budget::take_answer(const question& asked, const answer& found) {
   }
 }
 
-// Replaces the unnamed znodes of a parent with the children that could be them, and asks who owns those children.
+// Replaces the lost sequential creates below a parent with the children that match their prefixes, and asks who owns
+// those.
 void ephemeral_budget::name_children(const std::string& parent, const std::vector<std::string>& names) {
   for (const std::string_view name : names) {
     auto path = path_of_child(parent, name);

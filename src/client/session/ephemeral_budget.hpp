@@ -45,7 +45,8 @@ class ephemeral_budget {
   void add(std::string_view path);
   /// The reply to a sequential create was lost, so the znode's name is unknown.
   void add_unnamed(std::string_view prefix);
-  /// The session owns the znode. If that gives an unnamed znode its name, it returns the prefix.
+  /// Records that the session owns the znode. If the path matches a lost sequential create, returns that create's
+  /// prefix.
   std::optional<std::string_view> name(std::string_view path);
   /// Stops counting the creates with this prefix whose replies were lost. Returns false if there were none.
   bool remove_unnamed(std::string_view prefix);

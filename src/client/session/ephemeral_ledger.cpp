@@ -145,8 +145,8 @@ void ephemeral_ledger::count_create(const wire::create_request& create, bool is_
   creates_in_doubt_ = creates_in_doubt_ || made == nullptr;
   expects_late_copy_ = expects_late_copy_ || (made == nullptr && is_of_recipe);
   const bool sequential = is_ephemeral_sequential(create);
-  // A prefix with a machine's UUID stands for one znode, so a further attempt replaces the lost one. Any other prefix may
-  // have several znodes in use, until its recipe says otherwise with disown().
+  // A prefix with a machine's UUID identifies one znode, so a further attempt replaces the lost one. Any other prefix
+  // may have several znodes in use, until its recipe calls disown().
   const bool is_unique = sequential && is_of_recipe && recipe_znodes_.is_marked(create.path);
   if (is_unique) budget_.remove_unnamed(create.path);
   if (sequential && made == nullptr) {
@@ -156,7 +156,8 @@ void ephemeral_ledger::count_create(const wire::create_request& create, bool is_
   const auto path = sequential ? made->path : create.path;
   if (!is_of_recipe) {
     recipe_znodes_.disown(path);
-  } else if (made != nullptr || !budget_.may_own(path)) {  // otherwise it may have failed on the znode that is in use
+  } else if (made != nullptr || !budget_.may_own(path)) {
+    // Otherwise the create may have failed because a znode that is in use exists.
     recipe_znodes_.created(path, last_zxid);
   }
   budget_.add(path);

@@ -46,7 +46,8 @@ class ephemeral_ledger {
 
   /// A recipe has found this sequential znode after a lost reply, and uses it.
   void adopt(std::string_view path);
-  /// A recipe will not use a znode that so many of its lost creates may still make. `name` is their path or their prefix.
+  /// Records that a recipe will not use a znode that `creates` of its lost creates may still make. `name` is their path
+  /// or prefix.
   void disown(std::string_view name, std::int64_t creates);
 
   /// See recipe_znodes::mark().

@@ -9,7 +9,7 @@
 
 namespace zkr::detail {
 
-/// A request with which the client looks after the ephemeral znodes of its session.
+/// A request that the client sends to check or clean up the ephemeral znodes of its session.
 struct ephemeral_question {
   enum class kind : std::uint8_t { fence, ephemerals, children, exists, remove };
   kind what = kind::fence;

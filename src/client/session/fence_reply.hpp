@@ -4,7 +4,7 @@
 
 namespace zkr::detail {
 
-/// Whether a fence has settled things by this answer: a majority has agreed to it, be it a refusal.
+/// Whether this reply shows that a quorum has committed the write barrier, even as a failure.
 [[nodiscard]] inline bool settles(errc answer) noexcept {
   return answer == errc::ok || answer == errc::no_node || answer == errc::no_auth;
 }

@@ -21,7 +21,7 @@ struct server_entry {
 
 std::vector<server_entry> entries_of(std::string_view list) {
   std::vector<server_entry> all;
-  for (std::size_t start = 0; start < list.size();) {  // so a comma at the end begins no entry
+  for (std::size_t start = 0; start < list.size();) {  // A trailing comma starts no entry.
     const auto comma = std::min(list.find(',', start), list.size());
     const auto entry = without_blanks(list.substr(start, comma - start));
     const auto slash = std::min(entry.find('/'), entry.size());
@@ -75,7 +75,8 @@ result<host_list> read_hosts(const client_options& options) {
   if (list.servers.find_first_of("; ") != std::string::npos) {
     return refused("separate the servers with ',', as in h1:2181,h2:2181/app");
   }
-  // A node's name may have such characters too. It is taken for one where no server can be meant, and it has to be there.
+  // A znode's name may contain these characters too. They are accepted only if no ':' suggests a server, and if the
+  // client is not going to create the chroot.
   if (const auto odd = list.chroot.find_first_of(",; "); odd != std::string::npos) {
     if (options.chroot == missing_chroot::create || list.chroot.find(':', odd) != std::string::npos) {
       return refused("write the chroot only once, after the last server, as in h1:2181,h2:2181/app");

@@ -13,17 +13,18 @@ struct host_list {
   std::string chroot;   ///< "/app", or empty.
 };
 
-/// Takes what can mean one thing only: blanks around it, a comma at its end, the same chroot behind every server. Refuses what
-/// would leave servers out silently, for two machines with such lists would not share a chroot.
+/// Splits `hosts`. It tolerates unambiguous deviations: surrounding spaces, a trailing comma, and the same chroot after
+/// every server. It rejects a string in which servers would silently become part of the chroot, because two hosts with
+/// such strings would not share a chroot.
 ///
-/// @par Errors  invalid_argument, with the right form. Names and ports are not looked at.
+/// @par Errors  invalid_argument, whose message shows the correct form. Host names and ports are not checked.
 [[nodiscard]] result<host_list> read_hosts(const client_options& options);
 
 /// Whether `text` contains a URI's option with credentials after a separator, as in `/app&auth=digest:ann:secret`.
 [[nodiscard]] bool has_secret_option(std::string_view text);
 
-/// Gives the options one form where there are several: `hosts` has its chroot once, and no duration is longer than what may be
-/// added to any time.
+/// Normalizes the options: `hosts` gets its chroot only once, and durations are capped so that adding them to a time
+/// cannot overflow.
 void settle(client_options& options);
 
 }  // namespace zkr::detail

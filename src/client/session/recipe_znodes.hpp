@@ -43,7 +43,7 @@ class recipe_znodes {
   [[nodiscard]] bool may_return(std::string_view path) const;
   /// Whether a znode is older than the latest one that a recipe has created at its path.
   [[nodiscard]] bool is_superseded(std::string_view path, std::int64_t czxid) const;
-  /// The reads that would show the deleted znodes, as far as they are remembered.
+  /// Returns the reads that would find the remembered deleted znodes if they reappear.
   [[nodiscard]] std::vector<ephemeral_question> places() const;
   /// Whether places() is incomplete.
   [[nodiscard]] bool has_forgotten() const noexcept { return has_forgotten_; }

@@ -13,7 +13,7 @@ namespace zkr::detail {
 /// How long the client waits before it retries one of the requests that precede the use of a session.
 inline constexpr duration pause_after_throttled_start = std::chrono::milliseconds(100);
 
-/// The further effects of the session_course: on the transport, and on the other parts.
+/// The additional effects that the session_course needs, on the transport and on the other parts.
 class session_effects : public effects {
  public:
   using credentials = std::vector<auth_entry>;
@@ -36,8 +36,9 @@ class session_effects : public effects {
   virtual void announce_session() = 0;
 };
 
-/// The part of the core that leads from one session to the next. Before the client uses a session, the course closes or resumes an
-/// earlier_session, has a missing chroot created, and sends the credentials. The core opens a transport at each alarm::reopen.
+/// The part of the core that manages the sequence of sessions. Before the client uses a session, this part closes or
+/// resumes an earlier_session, has a missing chroot created, and sends the credentials. The core opens a transport at
+/// each alarm::reopen.
 class session_course {
  public:
   /// The reasons that connect() can give for a failure.
@@ -96,7 +97,7 @@ class session_course {
   [[nodiscard]] bool awaits_barrier() const noexcept { return events_ == event_state::awaits_barrier; }
   /// Whether the transport asks for an earlier session, and not for a new one.
   [[nodiscard]] bool names_earlier_session() noexcept { return machine_.earlier() && !machine_.earlier()->probing(); }
-  /// What the ticket of the current session consists of.
+  /// Returns the contents of the current session's ticket.
   [[nodiscard]] result<session_identity> identity() const;
   /// Whether recipes may use a resumed session.
   [[nodiscard]] bool is_adopted() const noexcept { return is_adopted_; }

@@ -50,8 +50,9 @@ void session_machine::connected(const transport::session_event& event) noexcept 
 void session_machine::disconnected(time_point at) noexcept {
   if (info_.state != session_state::connected) return;
   info_.state = session_state::suspended;
-  // The transport hides the replies to its pings, which come every T/3: while it called itself connected the session was
-  // alive. So an idle session counts from the moment when the loss was noticed, less the 1/3 T that this may be late.
+  // The transport hides the replies to its pings, which come every T/3, but the session was alive while it was
+  // connected. An idle session therefore counts from the disconnection, minus the T/3 by which the transport may have
+  // noticed it late.
   const auto whole = rules_.loss_timeout.value_or(info_.timeout * 4 / 3);
   const auto last_sign = std::max(last_reply_, at - info_.timeout / 3);
   lost_at_ = deadline_after(last_sign, whole);

@@ -9,30 +9,32 @@
 
 namespace zkr::detail {
 
-/// The session's states and its clock: when a silent session counts as lost, and how long to wait before the next.
-/// Pure: events in, state out; whoever calls acts on it.
+/// The session's state machine. It also decides when a silent session counts as lost, and how long to wait before the
+/// next session. It does no I/O; the caller acts on the new state.
 ///
 ///   begin        -> connecting (generation + 1)
-///   connecting   -> connected | lost (expired or refused before it began)
+///   connecting   -> connected | lost (expired or rejected before it began)
 ///   connected    -> suspended | lost
-///   suspended    -> connected (resumed) | lost (on the server's word, or when lost_at() passes)
+///   suspended    -> connected (resumed) | lost (the server reports the expiry, or lost_at() passes)
 ///   lost         -> begin again, or nothing
 ///   any          -> closed
 ///
-/// A session that was given up without the server's word may live on there, with its ephemeral nodes: they would stand in the
-/// way of others, and be taken for another process's. So it is ended before the next one begins (earlier()).
+/// A session that the client has given up without an expiry may still exist on the servers. Its ephemeral znodes would
+/// block other clients, and be mistaken for another process's. It is therefore closed before the next one begins
+/// (earlier()).
 class session_machine {
  public:
   struct settings {
-    std::optional<duration> loss_timeout;  ///< After the last sign of life; unset: 4/3 of the session's time-out.
+    /// Counted from the last sign of life. The default is 4/3 of the session timeout.
+    std::optional<duration> loss_timeout;
   };
   explicit session_machine(settings rules) : rules_(rules) {}
 
-  /// @return false where the next session has begun already, and only the end of the one before was waited for.
+  /// Returns false if the next session has already begun, and was only waiting for the previous one to be closed.
   bool begin() noexcept;
   void connected(const transport::session_event& event) noexcept;
   void disconnected(time_point at) noexcept;
-  /// @param cause  session_lost: the server says so.
+  /// @param cause  session_lost if the server has reported the expiry.
   /// @param now    the time of the end; by default, the session counts as long-lived.
   void over(errc cause, time_point now = no_deadline) noexcept;
   void closed() noexcept { info_.state = session_state::closed; }
@@ -46,10 +48,10 @@ class session_machine {
   [[nodiscard]] const session_info& info() const noexcept { return info_; }
   /// When a suspended session counts as lost; no_deadline in every other state.
   [[nodiscard]] time_point lost_at() const noexcept { return lost_at_; }
-  /// How long to wait before the session after a lost one is asked for: nothing at first, then growing while sessions end
-  /// before they were of use or soon after they began.
+  /// Returns how long to wait after a lost session before requesting the next one. The delay is zero at first, and
+  /// grows while sessions end before they can be used, or soon after they began.
   [[nodiscard]] duration reopen_delay() const noexcept;
-  /// What the current session is resumed with.
+  /// Returns the data that is needed to resume the current session.
   [[nodiscard]] const session_identity& current() const noexcept { return current_; }
 
   /// The session that is to be closed or resumed before a new one is asked for, if any.
@@ -60,7 +62,7 @@ class session_machine {
   session_info info_;
   time_point last_reply_ = time_point::min();
   time_point lost_at_ = no_deadline;
-  unsigned fruitless_ = 0;    ///< Sessions in a row that ended before they were of use.
+  unsigned fruitless_ = 0;    ///< Consecutive sessions that ended before they could be used.
   unsigned short_lived_ = 0;  ///< Sessions in a row that ended within a third of their timeout.
   time_point began_ = {};
   session_identity current_;

@@ -86,7 +86,7 @@ result<session_ticket> session_ticket::load(const std::string& file) {
   const auto text = detail::read_to_end(opened.get(), file, most_ticket_bytes);
   if (!text && text.error().code() == errc::io_error)
     return error(errc::io_error, "session_ticket", {}, text.error().detail());
-  const auto content = text ? std::string_view(*text) : std::string_view();  // A longer file is no ticket.
+  const auto content = text ? std::string_view(*text) : std::string_view();  // A longer file is not a ticket.
   auto ticket = detail::parse_ticket(content.substr(0, line_bytes));
   const auto timeout = ticket ? parse_timeout(content.substr(line_bytes)) : std::nullopt;
   if (!timeout)

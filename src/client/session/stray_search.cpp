@@ -10,7 +10,8 @@ namespace zkr::detail {
 namespace {
 
 constexpr std::size_t stray_questions_in_flight = 64;
-/// With more places, the search asks for all ephemeral znodes of the session instead. That costs a connection on Apache 3.5.
+/// If more reads than this are needed, the search lists all ephemeral znodes of the session instead. That costs a
+/// connection on Apache 3.5.
 constexpr std::size_t few_places = 16;
 
 bool is_passing_failure(errc code) noexcept { return is_temporary(code) || code == errc::bad_version; }
@@ -34,7 +35,8 @@ void stray_search::stop() {
   suspects_.clear();
 }
 
-// Without the fence, a lagging server could still show a znode that a request of an earlier connection has deleted.
+// Without the write barrier, a lagging server could still show a znode that a request of an earlier connection has
+// deleted.
 void stray_search::begin() {
   stop();
   if (in_doubt_.empty() && !of_recipes_.has_forgotten() && of_recipes_.places().empty()) return;

@@ -25,8 +25,9 @@ inline constexpr std::size_t length = 36;
 /// strays recognizes the client's znodes by them, so a recipe must leave them as they are.
 inline constexpr field client_mark{8, 11};
 
-/// In a random UUID, the group `f` starts with 8, 9, a or b. A recipe starts it with `e` to say something: a contender
-/// that it announces itself (lock_markers.hpp), and the configuration store or a `reserve` that `number` is set.
+/// In a random UUID, the group `f` starts with 8, 9, a or b. A recipe starts it with `e` as a flag. For a contender,
+/// the flag means that it announces itself (lock_markers.hpp). For the configuration store or a `reserve`, it means
+/// that `number` is set.
 inline constexpr field flags{19, 4};
 
 /// The configuration store writes the generation into the group `n`, in hexadecimal. A `reserve` begins it with its key.

@@ -34,7 +34,7 @@ class subscription_state {
   void mute() noexcept;
 
  protected:
-  /// Called once, by the first cancel(), without a lock: the source can let go.
+  /// The first cancel() calls this without a lock, so that the source can release its resources.
   virtual void on_cancel() noexcept {}
 
  private:
@@ -44,7 +44,8 @@ class subscription_state {
   };
   bool enter();
   void leave() noexcept;
-  /// Whether this is a child's copy: its handler runs nowhere, and its lock may be held by a thread that is not there.
+  /// Whether this is a copy in a forked child. Its handler never runs, and its mutex may be locked by a thread of the
+  /// parent.
   [[nodiscard]] bool forked() const noexcept { return process_number() != process_; }
 
   const unsigned process_ = process_number();

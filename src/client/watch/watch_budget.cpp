@@ -7,7 +7,7 @@ namespace zkr::detail {
 result<void> watch_budget::take(const std::string& path, std::weak_ptr<subscriber> who) {
   const std::scoped_lock lock(mutex_);
   const auto all = taken_ + path.size() + overhead_;
-  if (closed_) return {};  // the client tells of its end
+  if (closed_) return {};  // The subscriber learns of the close from the client.
   if (all > most_) {
     std::erase_if(waiting_, [](const waiting& one) { return one.who.expired(); });
     waiting_.push_back({std::move(who), path});

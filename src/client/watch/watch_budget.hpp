@@ -9,33 +9,34 @@
 
 namespace zkr::detail {
 
-/// How many bytes of paths a client's subscriptions watch (`max_watch_bytes`). Those that would be too many wait for others
-/// to end.
+/// Limits the total size of the paths that a client's subscriptions watch (`max_watch_bytes`). A subscription that does
+/// not fit waits for others to end.
 ///
-/// @par Threads  safe from several threads.
+/// @par Threads  The class is thread-safe.
 class watch_budget {
  public:
-  /// What a watched path costs besides its bytes: its length, in the requests that register it again.
+  /// The size of a path's length field in the requests that set the watches again.
   static constexpr std::size_t overhead_bytes = 4;
 
-  /// A subscription, as far as it takes room.
+  /// A subscription that waits for space in the budget.
   class subscriber {
    public:
     virtual ~subscriber() = default;
-    /// There is room now, and it is taken; or there never will be, for the client is closed. Called once at most, without a lock.
+    /// Called at most once, without a lock. `there_is` is true if the space has been reserved, and false if the client
+    /// is closed.
     virtual void on_room(bool there_is) = 0;
   };
 
   /// @param overhead  for each path: `overhead_bytes`, and the chroot's length.
   watch_budget(std::size_t most_bytes, std::size_t overhead) : most_(most_bytes), overhead_(overhead) {}
 
-  /// Takes room for a path. Where there is none, `who` waits for it: those that wait get theirs in the order in which they
-  /// came, as far as each fits.
+  /// Reserves space for a path. If there is none, the call fails and `who` is queued. Queued subscribers get space in
+  /// FIFO order, skipping those that do not fit.
   ///
   /// @par Errors  overloaded.
   result<void> take(const std::string& path, std::weak_ptr<subscriber> who);
   void give_back(const std::string& path);
-  /// Nobody waits any more.
+  /// Tells all queued subscribers that the client is closed.
   void close() noexcept;
 
  private:

@@ -192,7 +192,7 @@ std::vector<std::string> watch_table::silent_since(time_point before, time_point
       if (there.looked_at > before) continue;
       if (all.size() == most) return all;
       all.push_back(path);
-      for (auto& others : kinds_) {  // one look is for all of them
+      for (auto& others : kinds_) {  // One poll covers all kinds of watches on the path.
         if (const auto same = others.find(path); same != others.end()) same->second.looked_at = now;
       }
     }

@@ -27,33 +27,33 @@ namespace zkr::detail {
 struct waiting_watch {
   watch_handler handler;
   std::shared_ptr<strand> where;
-  /// Where set, the watch is of use only while its owner lives.
+  /// If this is set, the watch is needed only while its owner lives.
   std::optional<std::weak_ptr<const void>> owner = {};
-  /// What the read that left it was as of, at least: later changes of the node are those to be told of.
+  /// A lower bound for the zxid of the read that has set the watch. The watch must report later changes of the znode.
   std::int64_t since = 0;
   /// For a child watch, the number of children that were listed. On ClickHouse Keeper, a deletion leaves pzxid as it is.
   std::int32_t children = 0;
 };
 
-/// What an existing read leaves behind, by the rules of ClientCnxn: data (get, exists on a node), exist (exists on none),
-/// child (children).
+/// The kinds of watches, as in Java's ClientCnxn: `data` (get, or exists on an existing znode), `exist` (exists on a
+/// missing znode) and `child` (children).
 enum class watch_kind : std::uint8_t { data, exist, child };
 
-/// Paths that a server is asked to watch again, in one request.
+/// The paths of one setWatches request.
 struct watched_paths {
   std::vector<std::string> data;
   std::vector<std::string> exist;
   std::vector<std::string> child;
 };
 
-/// The one-shot watches of one session. Not synchronised.
+/// The one-shot watches of one session. It is not thread-safe.
 ///
-/// Watches whose owner is gone are dropped now and then, so that there are never more of them than twice those of use.
+/// Watches whose owner is gone are dropped whenever the table has doubled in size, so that they do not accumulate.
 class watch_table {
  public:
   void add(watch_kind kind, std::string_view path, waiting_watch one, time_point now = {});
-  /// Takes out what is of no use any more among the watches of a path. `nobody_left`: some were taken, and no watch of
-  /// these kinds is left there.
+  /// The result of take_unwanted(), which removes a path's watches whose owners are gone. `nobody_left` is true if it
+  /// has removed some, and the path has no watch of these kinds left.
   struct unwanted {
     std::vector<waiting_watch> watches;
     bool nobody_left = false;
@@ -68,33 +68,34 @@ class watch_table {
   /// Leaves a watch to the next call of take_abandoned().
   void abandon(server_watch which) { abandoned_.insert(std::move(which)); }
   [[nodiscard]] bool has_abandoned() const noexcept { return !abandoned_.empty(); }
-  /// The watches that an event fires; they are gone from the table.
+  /// Removes and returns the watches that an event fires.
   [[nodiscard]] std::vector<waiting_watch> take(wire::event_type type, std::string_view path);
   [[nodiscard]] bool watches(std::string_view path) const noexcept;
 
-  // ---- what servers do not tell: see watch_registry.cpp
+  // ---- events that the server does not send: see watch_registry.cpp
 
   struct missed {
     wire::event_type type;
     waiting_watch watch;
   };
-  /// The watches that should have been told of what a node is by now (`nullptr`: not there any more); they are gone from the
-  /// table. A watch on `rereading` is told of a change instead of a deletion, because `removed` would let a recipe conclude
-  /// that no write came before it.
+  /// Removes and returns the watches that have missed a change, given the znode's current stat (null if it is gone). A
+  /// watch on `rereading` gets a change event instead of a deletion, because `removed` would let a recipe conclude that
+  /// no write came before it.
   [[nodiscard]] std::vector<missed> take_missed(std::string_view path, const stat_t* now, const strand& rereading);
   /// Takes out the watches that fire when their znode turns out to exist but to be unreadable: those that wait for its
   /// creation, and those whose handlers run on `rereading`.
   [[nodiscard]] std::vector<missed> take_unreadable(std::string_view path, const strand& rereading);
   /// Takes out the watches whose handlers run on `rereading`. Their events claim neither a creation nor a deletion.
   [[nodiscard]] std::vector<missed> take_rereading(std::string_view path, const strand& rereading);
-  /// Paths that were set or returned by this before `before`, `most` at most.
+  /// Returns up to `most` paths that have been neither set nor returned by this function since `before`.
   [[nodiscard]] std::vector<std::string> silent_since(time_point before, time_point now, std::size_t most);
 
-  /// Everything that waits, with its path; the table is empty then.
+  /// Removes and returns all watches, with their paths.
   [[nodiscard]] std::vector<std::pair<std::string, waiting_watch>> take_all();
-  /// All paths, in pieces of `most_bytes` at most, with `overhead` for each path; a path that is longer is one by itself.
+  /// Returns all paths in pieces of at most `most_bytes`, counting `overhead` for each path. A longer path gets its own
+  /// piece.
   [[nodiscard]] std::vector<watched_paths> in_pieces(std::size_t most_bytes, std::size_t overhead) const;
-  /// One path, for each kind of watch that it has.
+  /// Returns a piece that lists `path` under each kind of watch that it has.
   [[nodiscard]] watched_paths of(const std::string& path) const;
   [[nodiscard]] bool empty() const noexcept { return size_ == 0; }
   [[nodiscard]] std::size_t size() const noexcept { return size_; }
@@ -112,7 +113,7 @@ class watch_table {
   };
   struct place {
     std::vector<waiting_watch> waiting = {};
-    time_point looked_at;  ///< Or set.
+    time_point looked_at;  ///< When the path was last polled, or else when it was first watched.
   };
   using by_path = std::unordered_map<std::string, place, text_hash, std::equal_to<>>;
   std::array<by_path, 3> kinds_;

@@ -9,7 +9,7 @@
 
 namespace zkr::recipes {
 
-/// What a transaction leaves on one znode, until another transaction overwrites it.
+/// The evidence of a transaction on one znode, which lasts until another transaction overwrites it.
 struct commit_trace {
   std::string path;
   bool of_children = false;  ///< It created a sequential child of the znode, or deleted a child.

@@ -12,7 +12,8 @@ constexpr std::string_view guard_prefix = "_guard_";
 
 }  // namespace
 
-// The server cannot compare a version with -1. But a write takes only that version to 0, which the same transaction compares.
+// In a request, the version -1 matches every version. But only that version becomes 0 after a write, so the transaction
+// writes the znode and then checks for 0.
 
 std::size_t set_at(transaction& writes, std::string path, std::string data, std::int32_t version) {
   const auto first = writes.operations().size();

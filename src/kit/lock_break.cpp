@@ -30,7 +30,7 @@ class lock_breaker final : public compound<break_result> {
     time_point since;
   };
 
-  /// For writes that are repeated without a pause.
+  /// The limit for writes that are retried without a pause.
   static constexpr int most_attempts = 5;
   static constexpr duration poll_interval = std::chrono::milliseconds(100);
   /// For a znode whose mark has been erased, so that the holder is likely to find the next one.
@@ -131,7 +131,8 @@ class lock_breaker final : public compound<break_result> {
                          }));
   }
 
-  /// A writer of a shared_mutex may have become a reader under the same number, and then it still holds.
+  /// A writer of a shared_mutex may have downgraded to a reader with the same sequence number, and then still holds the
+  /// lock.
   void on_gone() {
     if (node_name(request_.path).find(writer_pattern) == std::string_view::npos) return end(break_result::gone);
     request_.path.replace(request_.path.rfind(writer_pattern), writer_pattern.size(), reader_pattern);
@@ -162,7 +163,7 @@ class lock_breaker final : public compound<break_result> {
     is_transient(why) || holder_left ? wait() : finish(why);
   }
 
-  /// A stopped break leaves its request in place. One that has failed takes it back.
+  /// A cancelled break leaves its mark in place. A failed break removes it.
   void finish(const result<break_result>& outcome, int attempt = 1) {
     const bool stands = outcome ? *outcome == break_result::deleted : outcome.error().code() == errc::cancelled;
     if (stands || !holder_ || !is_marked(*holder_)) return end(outcome);
@@ -179,7 +180,7 @@ class lock_breaker final : public compound<break_result> {
   std::optional<node> holder_;  ///< As it was last read.
   std::optional<standing_mark> mark_;
   bool was_erased_ = false;
-  int conflicts_ = 0;  ///< Of the first mark with other writes.
+  int conflicts_ = 0;  ///< How often the first write of the mark has failed with `bad_version`.
   node epoch_;
   std::optional<time_point> asked_at_;  ///< When the break first asked the holder.
 };

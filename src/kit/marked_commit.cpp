@@ -38,8 +38,8 @@ class marked_commit_machine final : public recipes::settled_machine {
     commit_once(std::move(transaction_.set(marker_, uuid_, seen_.version)), on_committed, seen_);
   }
 
-  /// The caller's conditions can become true again, even a version. The marker's version cannot, and its data shows whether a
-  /// lost attempt has been first.
+  /// Makes a rejection final by raising the marker's version. The caller's conditions can become true again, even a
+  /// version. The marker's version cannot, and the marker's data shows whether a lost attempt was applied first.
   void make_final(const error& rejection, std::size_t marker_at) {
     const auto on_read = [this, rejection, marker_at](recipes::settled<node> marker) {
       if (marker && marker->data == uuid_) {
@@ -68,7 +68,7 @@ class marked_commit final : public detail::compound<recipes::committed> {
         machine_(std::move(writes), marker) {}
 
  private:
-  // What is found later says something only if the session is the one in which the write was sent.
+  // Later reads prove something only in the session in which the write was sent.
   void begin() override {
     pin_session([this] { feed(recipes::start{}); });
   }

@@ -65,8 +65,8 @@ class lease_claim {
   std::optional<std::multimap<znode, bool>::iterator> entry_;
 };
 
-/// Holds a grant on the application's znode. Its name need not be unique, and a lease renewal cannot tell it from a later znode
-/// with the same name. The machine therefore watches the znode, and recognizes it by its czxid.
+/// Holds a grant on the application's znode. Its name need not be unique, and a lease renewal cannot distinguish it
+/// from a later znode with the same name. The machine therefore watches the znode, and recognizes it by its czxid.
 class node_lease_machine final : public recipes::settled_machine {
  public:
   node_lease_machine(const void* core, std::string path, node_lease_options options)
@@ -102,7 +102,7 @@ class node_lease_machine final : public recipes::settled_machine {
     return stat.czxid == czxid_ && stat.ephemeral_owner == session_id();
   }
 
-  /// A watch on the children reports the deletion, and no write uses it up.
+  /// A child watch reports the deletion, and a write of the data does not consume it.
   void watch() {
     ask(recipes::list_children{path(), true}, &node_lease_machine::on_checked,
         [this](watch_event_type change) { change == watch_event_type::removed ? on_deleted() : watch(); });

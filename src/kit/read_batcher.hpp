@@ -14,8 +14,9 @@ class read_batcher {
  public:
   using batch = read_queue::batch;
   enum class urgency : std::uint8_t {
-    may_wait,  ///< Reads wait for room in the budget and the window, and until the machine has all replies of a batch.
-    at_once    ///< Another request is about to follow the reads.
+    /// Reads wait until they fit the budget and the window, and until the machine has all replies of a batch.
+    may_wait,
+    at_once  ///< Another request is about to follow the reads.
   };
 
   [[nodiscard]] static bool accepts(const read_node& read) noexcept { return !read.watch && !read.beyond_chroot; }

@@ -36,7 +36,7 @@ class read_queue {
 
   /// Records the reply to a batch.
   void settle(const batch& sent, const result<std::vector<result<node>>>& answers);
-  /// Puts a settled batch back at the front.
+  /// Puts a batch back at the front, after settle() has recorded its reply.
   void put_back(batch sent);
   /// See read_budget::note_write().
   void note_write(std::string_view path) { budget_.note_write(path); }

@@ -103,7 +103,7 @@ class limited final : public detail::completion, public std::enable_shared_from_
   void arm(const call_options& wait) {
     auto& clock = core_->runtime().clock();
     if (wait.timeout) {
-      const std::scoped_lock lock(mutex_);  // it may go off before its number stands there
+      const std::scoped_lock lock(mutex_);  // The timer may fire before `timer_` is set.
       timer_ = clock.schedule(deadline_after(clock.now(), *wait.timeout),
                               [self = shared_from_this()] { self->end_on_strand(errc::timed_out); });
     }
@@ -142,7 +142,8 @@ class limited final : public detail::completion, public std::enable_shared_from_
     }
   };
 
-  /// Not here: the handler may share with what runs on the strand, and whoever stops may hold locks that it needs.
+  /// Posts the end to the inner strand. The handler may share state with other work there, and the thread that requests
+  /// the stop may hold locks that the handler needs.
   void end_on_strand(errc why) {
     core_->inner_strand()->run([self = shared_from_this(), why] { self->end(error(why, self->what_)); });
   }
@@ -198,7 +199,7 @@ std::shared_ptr<void> keep_reading(const operations& client) {
 }
 
 unique_function<bool()> whether_held(const grant& held) {
-  // The handle alone keeps it: what holds this function may be what the grant's client holds.
+  // The pointer is weak to avoid a cycle, because the grant's client may own the object that holds this function.
   return [state = std::weak_ptr(detail::grant_access::state(held))] {
     const auto one = state.lock();
     return one && one->held();

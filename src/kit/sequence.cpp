@@ -9,7 +9,7 @@ namespace {
 using zkr::detail::own_pattern_in;
 using zkr::detail::sequence_width;
 
-/// a - b on the circle of 32-bit numbers.
+/// Returns a - b with 32-bit wraparound.
 std::int32_t sequence_distance(std::int32_t a, std::int32_t b) noexcept {
   return static_cast<std::int32_t>(static_cast<std::uint32_t>(a) - static_cast<std::uint32_t>(b));
 }
@@ -17,7 +17,7 @@ std::int32_t sequence_distance(std::int32_t a, std::int32_t b) noexcept {
 std::optional<std::int32_t> parse_sequence_number(std::string_view text) {
   std::int32_t number = 0;
   if (!zkr::detail::parse_into(text, number)) return std::nullopt;
-  // Only what the server writes: padded to ten characters, longer only where the number is.
+  // Accept only the server's format: padded to ten characters, and longer only if the number needs eleven.
   constexpr std::int32_t widest_in_ten = -999'999'999;
   const std::size_t width = number < widest_in_ten ? sequence_width + 1 : sequence_width;
   if (text.size() != width) return std::nullopt;
@@ -52,8 +52,8 @@ contender_list sort_contenders(const std::vector<std::string>& names, const std:
   std::sort(list.unknown.begin(), list.unknown.end());
   if (list.ordered.empty()) return list;
 
-  // By the distance from one of them: the same order as sequence_before() gives, and, other than that, a total one
-  // whatever the names are (anybody may create children here).
+  // Sorts by the distance from one contender. That matches sequence_before(), but is a total order for any set of
+  // names, which matters because any client may create children here.
   const auto origin = list.ordered.front().sequence;
   std::sort(list.ordered.begin(), list.ordered.end(), [origin](const contender& a, const contender& b) {
     const auto from_a = sequence_distance(a.sequence, origin);

@@ -90,7 +90,7 @@ settled_machine::awaited& settled_machine::send_with_rule(operation&& what, late
   const auto flight = next_flight();
   note_creates(flight, what);
   auto& sent = send(flight, std::move(what), std::move(then));
-  // There is nothing to stop and nothing to ask, so the write is retried like a read.
+  // There is no late copy to stop and no `in_doubt` to call, so the write is retried like a read.
   if (!in_doubt && rule.rule_ == late_copy::rule::none) return sent;
   sent.lost = if_lost::look;
   if (raises) sent.rule = std::make_unique<late_copy>(rule);
@@ -131,7 +131,8 @@ void settled_machine::stop_copy(const late_copy& rule, const std::function<void(
   raise_until_answered(rule, stopped, lasting::session);
 }
 
-/// The machine has left the state in which it sent this write. The write is not sent again, but a lost reply still counts.
+/// The machine has left the state in which it sent this write. The write is not sent again, but its late copy is still
+/// stopped if the reply is lost.
 void settled_machine::keep_only_rule(awaited& write) {
   write.what = nullptr;
   write.otherwise = nullptr;
@@ -212,7 +213,7 @@ void settled_machine::resolve_creates(tag which, const awaited& one, const resul
     }
     if (!value) return;
     const auto* read = std::get_if<node>(&*value);
-    // A transaction is atomic, so one of its znodes stands for all.
+    // A transaction is atomic, so one of its znodes shows the outcome for all.
     if ((read != nullptr ? read->stat : std::get<stat_t>(*value)).ephemeral_owner != session_id())
       return disown_creates(is_shown);
     std::erase_if(open_creates_, is_shown);

@@ -156,8 +156,8 @@ void settled_machine::stop(tag timer) {
   if (awaited_.erase(timer) != 0) act(stop_timer{timer});
 }
 
-/// Forgets what lasts only for the state, or for the session. A read that is held back survives the end of the session,
-/// because the write that it follows may be resolved in the next one.
+/// Forgets the entries that last only for the state, or also those that last for the session. A read that is held back
+/// survives the end of the session, because the write that it follows may be resolved in the next one.
 void settled_machine::forget(lasting up_to) {
   std::erase_if(awaited_, [&](const auto& entry) {
     const auto& [which, one] = entry;

@@ -40,7 +40,7 @@ bool is_sequential(create_mode mode) noexcept {
          mode == create_mode::ttl_sequential;
 }
 
-// ---- what machines call ---------------------------------------------------------------------------------------------
+// ---- the functions that machines call -------------------------------------------------------------------------------
 
 void settled_machine::create_once(create_node what, on_answer<create_node> then,
                                   std::optional<directory_options> parents) {
@@ -64,7 +64,7 @@ void settled_machine::commit_once(transaction writes, on_answer<commit> then, co
   writes_.emplace_back(*this, commit{std::move(writes)}, seen, std::move(then.call_)).attempt();
 }
 
-// ---- what is written ------------------------------------------------------------------------------------------------
+// ---- the properties of the write ------------------------------------------------------------------------------------
 
 settled_machine::settled_write::settled_write(settled_machine& of, operation what, const stat_t& seen, callback then,
                                               std::optional<directory_options> parents)
@@ -196,7 +196,7 @@ void settled_machine::settled_write::look_at_marker() {
   });
 }
 
-// ---- what the server says -------------------------------------------------------------------------------------------
+// ---- replies --------------------------------------------------------------------------------------------------------
 
 void settled_machine::settled_write::on_written(settled<reply_value> written) {
   was_confirmed_ = static_cast<bool>(written);
@@ -323,10 +323,10 @@ void settled_machine::settled_write::check_traces(const stat_t& marker) {
 
 // ---- the end --------------------------------------------------------------------------------------------------------
 
-/// A look has shown that no attempt has been applied so far.
+/// Called when look() has shown that no attempt has been applied so far.
 void settled_machine::settled_write::on_missing() {
   if (!rejection_) return again();
-  // A version does not come back, so it stops the lost attempts too. Other conditions can become true again.
+  // A version never recurs, so `bad_version` rules out the lost attempts too. Other conditions can become true again.
   rejection_->set_sent(rejection_->code() == errc::bad_version ? outcome::not_applied : outcome_if_missing());
   answer(*rejection_);
 }

@@ -5,7 +5,7 @@
 
 namespace zkr::recipes {
 
-/// Whether the server numbers the node.
+/// Whether the server appends a sequence number to the znode's name.
 [[nodiscard]] bool is_sequential(create_mode mode) noexcept;
 
 /// Whether the reason for the end of a grant concerns only its znode or its lease, so that a new znode may succeed.
@@ -21,7 +21,7 @@ class settled_machine::settled_write {
   void look();
   /// The session has ended, so no reply to its requests will come.
   void pause();
-  /// Ends the write if its witness has gone with the session.
+  /// Ends the write if its witness was deleted with the session.
   void end_with_session();
   void send_no_more() noexcept { repeats_ = is<remove_node>(); }
   /// The machine has left the state that waited for the result.
@@ -37,7 +37,7 @@ class settled_machine::settled_write {
   [[nodiscard]] bool is() const noexcept {
     return std::holds_alternative<Operation>(what_);
   }
-  /// The node that shows whether it was applied.
+  /// Returns the path of the znode that shows whether the write was applied.
   [[nodiscard]] const std::string& witness() const;
   /// The mode in which the write creates its witness. It is unset if the witness already exists.
   [[nodiscard]] std::optional<create_mode> creation() const;
@@ -47,7 +47,7 @@ class settled_machine::settled_write {
   /// Whether `text` contains the machine's latest UUID.
   [[nodiscard]] bool has_own_uuid(const std::string& text) const;
 
-  /// Whether the write would show after a lost reply that it is ours, and not the same write of another client.
+  /// Whether a read after a lost reply could distinguish this write from the same write by another client.
   [[nodiscard]] bool is_recognizable() const;
 
   [[nodiscard]] operation as_request() const;
@@ -82,18 +82,19 @@ class settled_machine::settled_write {
   const stat_t seen_;
   const callback then_;
   const std::optional<directory_options> parents_;
-  const tag flight_;                  ///< Of its own requests, and of its followers: the machine's reads behind it.
+  const tag flight_;  ///< Shared by the write's own requests and its followers, which are the machine's reads after it.
   std::vector<commit_trace> traces_;  ///< Those that check_traces() has yet to find.
-  const bool name_is_unique_;         ///< That of the witness.
+  const bool name_is_unique_;         ///< Whether the witness's name contains the machine's UUID.
   const bool marker_data_is_unique_;
   bool awaited_ = true;
   bool repeats_ = true;
   bool done_ = false;
   bool needs_parents_ = false;
   bool session_has_ended_ = false;
-  int lost_attempts_ = 0;             ///< The servers can apply each of them for as long as its session lives.
-  bool was_confirmed_ = false;        ///< The server has replied that it has applied an attempt.
-  std::unique_ptr<error> rejection_;  ///< Of a retry. It counts only if another look does not find a lost attempt.
+  int lost_attempts_ = 0;       ///< The servers can apply each of them for as long as its session lives.
+  bool was_confirmed_ = false;  ///< The server has replied that it has applied an attempt.
+  /// The rejection of a retry. It counts only if the next look() finds no lost attempt applied.
+  std::unique_ptr<error> rejection_;
 };
 
 }  // namespace zkr::recipes

@@ -46,7 +46,7 @@ wire::string_list from(const String_vector& list) {
   return to;
 }
 
-/// A transaction that the node has seen, and so has the server that answered.
+/// Returns the latest zxid in a stat. The server that has replied has applied at least that transaction.
 std::int64_t latest_zxid(const Stat& stat) noexcept { return std::max({stat.czxid, stat.mzxid, stat.pzxid}); }
 
 void finish(const void* data, int rc, const wire::reply& body = {}, std::int64_t zxid = 0) {
@@ -54,7 +54,7 @@ void finish(const void* data, int rc, const wire::reply& body = {}, std::int64_t
   call.session.load(std::memory_order_acquire)->complete(call, to_errc(rc), body, zxid);
 }
 
-// Completions, all on the completion thread but the last. Their arguments live as long as the call.
+// The completions run on the completion thread, except on_auth(). Their arguments are valid only during the call.
 
 void on_done(int rc, const void* data) { finish(data, rc); }
 
@@ -73,7 +73,7 @@ void on_stat(int rc, const Stat* stat, const void* data) {
   finish(data, rc, wire::stat_reply{from(*stat)}, latest_zxid(*stat));
 }
 
-// Of a write: its own transaction, whatever the children's are.
+// For a write, the zxid is mzxid, regardless of pzxid.
 void on_written(int rc, const Stat* stat, const void* data) {
   if (rc != ZOK || stat == nullptr) return finish(data, rc);
   finish(data, rc, wire::stat_reply{from(*stat)}, stat->mzxid);
@@ -112,13 +112,14 @@ void on_synced(int rc, const char* path, const void* data) {
   finish(data, rc, wire::sync_reply{view(path)});
 }
 
-// On the I/O thread, or the closing one; with the handle's lock held where the connection was lost or is closed.
+// Runs on the I/O thread or on the closing thread. After a lost connection or during a close, the handle's lock is
+// held.
 void on_auth(int rc, const void* data) {
   auto& call = *static_cast<pending_call*>(const_cast<void*>(data));
   call.session.load(std::memory_order_acquire)->note_reply(call, to_errc(rc));
 }
 
-// Not the watcher of sessions: every registered pair of function and context is told of session events, too.
+// The library sends session events to every registered watcher. This one ignores them, and on_session() handles them.
 void on_watch(zhandle_t*, int type, int, const char* path, void* context) {
   if (type < ZOO_CREATED_EVENT || type > ZOO_CHILD_EVENT || path == nullptr) return;
   auto& handle = *static_cast<c_handle*>(context);
@@ -127,7 +128,7 @@ void on_watch(zhandle_t*, int type, int, const char* path, void* context) {
 
 // ---- to the library -------------------------------------------------------------------------------------------------
 
-/// Length -1 is null; the pointer is never null.
+/// Null data has the length -1. The pointer is never null.
 struct c_buffer {
   explicit c_buffer(const wire::buffer& bytes)
       : data(bytes && !bytes->empty() ? bytes->data() : ""), length(bytes ? static_cast<int>(bytes->size()) : -1) {}
@@ -135,7 +136,7 @@ struct c_buffer {
   int length;
 };
 
-/// A text with a zero behind it, off the heap where it is not long: one a request.
+/// A NUL-terminated copy of a string. Every request needs one, so short strings avoid the heap.
 class c_text {
  public:
   explicit c_text(std::string_view text) {
@@ -152,7 +153,7 @@ class c_text {
   std::string long_;
 };
 
-/// Borrows the texts of the list.
+/// An ACL in the library's format. It points into the strings of `list`.
 struct c_acl {
   explicit c_acl(const acl_list& list) {
     for (const auto& entry : list) {
@@ -179,7 +180,7 @@ struct sender {
     if (of.type == wire::opcode::create) {
       return zoo_acreate(zh, path.c_str(), value.data, value.length, &acl.vector, of.flags, on_created, call);
     }
-    // The library takes a TTL for the modes that have one only.
+    // The library accepts a TTL only for the TTL modes.
     const std::int64_t ttl = of.type == wire::opcode::create_ttl ? of.ttl_ms : -1;
     return zoo_acreate2_ttl(zh, path.c_str(), value.data, value.length, &acl.vector, of.flags, ttl,
                             on_created_with_stat, call);
@@ -231,7 +232,7 @@ struct sender {
 };
 
 int sender::operator()(const wire::multi_request& of) const {
-  std::vector<c_acl> acls;  // read inside the call only
+  std::vector<c_acl> acls;  // The library reads them only during zoo_amulti().
   acls.reserve(of.operations.size());
   for (std::size_t i = 0; i < of.operations.size(); ++i) {
     auto* const operation = &multi->operations[i];
@@ -277,7 +278,7 @@ std::unique_ptr<multi_call> make_multi(const wire::request& of) {
     const auto& path =
         std::visit([](const auto& one) -> const std::string_view& { return one.path; }, request->operations[i]);
     multi->paths.emplace_back(path);
-    // A sequence number, printed with "%010d", has 11 characters at most; and the zero.
+    // A sequence number, printed with "%010d", has at most 11 characters. One more is for the NUL.
     constexpr std::size_t longest_suffix = 12;
     if (std::holds_alternative<wire::create_request>(request->operations[i])) {
       multi->created[i].resize(path.size() + longest_suffix);
@@ -292,7 +293,8 @@ wire::multi_reply results_of(const multi_call& from_library, errc& code) {
   if (code == errc::ok && std::any_of(results.begin(), results.end(), failed)) code = errc::runtime_inconsistency;
   wire::multi_reply reply;
   if (code != errc::ok) {
-    // Where the whole reply failed the library gives its code to each operation; the server said nothing of them.
+    // If the whole request has failed, the library copies its code to each operation. The server has sent no results
+    // then.
     const bool whole = std::all_of(results.begin(), results.end(),
                                    [code](const zoo_op_result_t& one) { return to_errc(one.err) == code; });
     if (whole && (results.size() != 1 || code == errc::connection_loss || code == errc::operation_timeout ||
@@ -325,7 +327,8 @@ std::optional<server_address> peer_of(zhandle_t* zh) {
   return to_server_address(peer, length);
 }
 
-// The asynchronous form of a local removal writes into what it is given for the completion (ZOOKEEPER-2320).
+// The asynchronous form of a local removal overwrites the completion's data (ZOOKEEPER-2320), so this uses the
+// synchronous form.
 void forget_watch(zhandle_t* zh, const watched_node& one) {
   (void)zoo_remove_all_watches(zh, one.path.c_str(), one.children ? ZWATCHTYPE_CHILD : ZWATCHTYPE_DATA, 1);
 }

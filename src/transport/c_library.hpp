@@ -1,6 +1,6 @@
 #pragma once
 
-// Declares the blocking functions, of which one is used: it does not block; see forget_watch().
+// THREADED declares the synchronous functions. Only forget_watch() uses one, in a mode that does not block.
 #define THREADED  // NOLINT(readability-identifier-naming): the library looks for this name
 #include <zookeeper/zookeeper.h>
 
@@ -27,19 +27,20 @@ struct pending_call;
 
 /// One handle of the C library, and the context of all its watches.
 ///
-/// Guarded by the session's mutex, but for `session`, by which a watcher finds that mutex.
+/// The session's mutex guards it, except for `session`, through which a watcher finds that mutex.
 struct c_handle {
   std::atomic<c_session*> session{nullptr};
   zhandle_t* zh = nullptr;  ///< Null until zookeeper_init has returned or a first event has come.
-  std::size_t users = 0;    ///< Calls inside the library at this moment: it must not be closed under them.
-  bool retired = false;     ///< To be closed and replaced: its events count no more.
+  /// The number of threads that are inside a library function. The handle must stay open meanwhile.
+  std::size_t users = 0;
+  bool retired = false;  ///< The handle is about to be closed and replaced, so its events are ignored.
   log_channel log;
   /// Held while the library takes a request. If its pipe is full, it then closes the connection without logging an error,
   /// which must not happen during another thread's zoo_amulti.
   std::mutex sending;
 };
 
-/// What must live as long as a transaction is under way: the library writes its results here when the reply comes.
+/// The buffers of a transaction in flight. The library writes the results into them when the reply arrives.
 struct multi_call {
   std::vector<zoo_op_t> operations;
   std::vector<zoo_op_result_t> results;
@@ -48,7 +49,7 @@ struct multi_call {
   std::vector<Stat> stats;
 };
 
-/// The memory for a transaction; null for every other request.
+/// Allocates the buffers for a transaction. Returns null for any other request.
 [[nodiscard]] std::unique_ptr<multi_call> make_multi(const wire::request& of);
 /// A transaction's results, as views into `from`. May turn `code` from ok into an error.
 [[nodiscard]] wire::multi_reply results_of(const multi_call& from, errc& code);
@@ -61,20 +62,21 @@ inline void limit_log_level(ZooLogLevel highest) noexcept {
 /// The result of send() for a transaction that has to wait until the multi_gate opens.
 inline constexpr int gate_is_closed = ZNOTHING;
 
-/// Calls the library function that stands for a request. `call` is what its completion will name.
+/// Calls the library function for a request. The library passes `call` to its completion.
 int send(c_handle& handle, zhandle_t* zh, pending_call& call, multi_call* multi, const wire::request& of,
          watch_mode watch);
 
-/// Takes a node's watches out of the library's tables, from which it registers them after a reconnect. Asks no server.
+/// Removes a znode's watches from the library's tables, from which it restores them after a reconnect. It sends no
+/// request.
 void forget_watch(zhandle_t* zh, const watched_node& one);
 
-/// Asks for something that changes nothing and proves that all that went before it has left.
+/// Sends a harmless read. Its reply proves that all earlier requests have been sent completely.
 int send_probe(zhandle_t* zh, pending_call& call);
 
 /// The server that a handle is connected to.
 [[nodiscard]] std::optional<server_address> peer_of(zhandle_t* zh);
 
-/// The watcher of sessions, and no other's.
+/// The watcher for session events. It ignores all other events.
 void on_session(zhandle_t* zh, int type, int state, const char* path, void* context);
 
 [[nodiscard]] errc to_errc(int rc) noexcept;

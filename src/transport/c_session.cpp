@@ -20,16 +20,17 @@ namespace {
 /// How long a server may take for its next reply while a session is closed.
 constexpr auto longest_silence = std::chrono::seconds(1);
 
-/// Of the packet in which the library registers watches again; servers take 1 MiB. The rest is for what is set meanwhile.
+/// The limit for the packet with which the library restores its watches. Servers accept 1 MiB, and the remainder is for
+/// watches that are set in the meantime.
 constexpr std::size_t most_watched_bytes = 800'000;
-/// What a path takes there besides its bytes.
+/// The size of a path's length field in that packet.
 constexpr std::size_t length_bytes = 4;
 
-/// The library's process-wide settings.
+/// Applies the library's process-wide settings.
 void set_up_library() {
   static std::once_flag once;
   std::call_once(once, [] {
-    // Our order of servers holds, and random() is not seeded again at each attempt.
+    // This keeps our order of the servers, and stops the library from reseeding random() at each attempt.
     zoo_deterministic_conn_order(1);
   });
 }
@@ -67,7 +68,7 @@ result<zhandle_t*> init_handle(c_handle& handle, const std::string& hosts, const
   identity.client_id = options.session_id;
   std::memcpy(identity.passwd, options.password.data(), sizeof identity.passwd);
 
-  static detail::per_process<std::mutex> starting_threads;  // Two handles must not count on the same room.
+  static detail::per_process<std::mutex> starting_threads;  // Two handles must not rely on the same free thread slots.
   const std::scoped_lock lock(starting_threads.get());
   if (auto room = check_room_for_threads(); !room) return std::move(room).error();
   const detail::signals_blocked for_its_threads;
@@ -121,7 +122,7 @@ result<void> c_session::open() {
       addresses_ = std::move(numeric);
     }
     busy_ = has_addresses = !addresses_.empty();
-    if (has_addresses && options_.session_id != 0) arm_lookup();  // else every fresh attempt looks them up
+    if (has_addresses && options_.session_id != 0) arm_lookup();  // Otherwise each new attempt looks the names up.
   }
   if (!has_addresses) {
     {
@@ -136,7 +137,7 @@ result<void> c_session::open() {
   return started;
 }
 
-// With busy_ set: the session has got its first addresses, after open() has returned.
+// Called with busy_ set, when the session gets its first addresses after open() has returned.
 void c_session::start_first_handle() {
   {
     const std::scoped_lock delivering(delivery_);
@@ -156,7 +157,8 @@ void c_session::log_problems(const std::vector<std::string>& problems) {
     log_->push({severity::warning, describe_failed_lookup(problem), notice::lookup_failed});
 }
 
-// With busy_ set, which it resets. From then on close() may return at any moment, and nothing but this object is left.
+// Called with busy_ set, and resets it. After that, close() may return at any moment, so only this object is safe to
+// use.
 result<void> c_session::start_handle() {
   set_up_library();
   auto made = std::make_unique<c_handle>();
@@ -168,7 +170,7 @@ result<void> c_session::start_handle() {
     const std::scoped_lock lock(mutex_);
     hosts = connect_string(addresses_, first_address_++) + options_.chroot;
     addresses_changed_ = false;
-    current_ = std::move(made);  // before events come
+    current_ = std::move(made);  // It must be set before any event arrives.
     started_ = clock_.now();
   }
 
@@ -199,7 +201,8 @@ bool c_session::end_handle(std::unique_ptr<c_handle> handle, errc leftovers) {
   const auto silent_at = clock_.now() + std::chrono::milliseconds(1400);
   const bool was_connected = zh != nullptr && zoo_state(zh) == ZOO_CONNECTED_STATE;
   const bool is_confirmed = zh != nullptr && zookeeper_close(zh) == ZOK && was_connected && clock_.now() < silent_at;
-  // Its threads are gone. Now the calls that it forgot, and those that were never given to it.
+  // The handle's threads have ended. Fail the calls that the library has forgotten, and those that it has never
+  // received.
   const std::scoped_lock delivering(delivery_);
   std::vector<pending_call*> left;
   {
@@ -212,9 +215,10 @@ bool c_session::end_handle(std::unique_ptr<c_handle> handle, errc leftovers) {
   return is_confirmed;
 }
 
-// zookeeper_close() takes the next byte that comes for the answer to its farewell, and hangs up. Where that was an earlier
-// reply, the server may find the connection closed before it has read the farewell, and keeps the session with its nodes. So
-// all is answered first: the reply to a last request comes behind all others. A server that says nothing is not waited for.
+// zookeeper_close() treats the next incoming byte as the reply to closeSession, and hangs up. If that byte belongs to
+// an earlier reply, the server may see the connection closed before it has read closeSession, and then keeps the
+// session and its znodes. So this function sends one last request and waits for its reply, which follows all others. It
+// gives up on a silent server.
 void c_session::await_replies(c_handle& handle) {
   pending_call* last = nullptr;
   zhandle_t* zh = nullptr;
@@ -283,16 +287,16 @@ void c_session::shut_down() {
 
 // ---- the first connection of a new session --------------------------------------------------------------------------
 //
-// The library gives a silent server 2/3 of the session time-out before it tries the next one, and counts neither the
-// time in a listen queue nor that of a handshake apart. As long as there is no session to lose, a fresh handle that
-// begins with the next server is quicker. A session that exists stays with its handle, which alone knows its watches
-// and last zxid.
+// The library waits for a silent server for 2/3 of the session timeout before it tries the next one. It has no separate
+// limit for the time in a listen queue or for the handshake. While there is no session to lose, a new handle that
+// starts with the next server is quicker. An existing session stays with its handle, which alone knows its watches and
+// its last zxid.
 
 void c_session::arm_deadline() {
   if (options_.session_id != 0 || options_.handshake_timeout <= duration::zero()) return;
   const std::scoped_lock lock(mutex_);
   if (closing_ || settled_ || over_) return;
-  // The scheduler takes the work and does not run it here.
+  // The scheduler does not run the task inside this call, so holding mutex_ is safe.
   deadline_ = clock_.schedule(deadline_after(clock_.now(), options_.handshake_timeout), [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->on_deadline();
   });
@@ -314,7 +318,7 @@ void c_session::on_deadline() {
     detail::start_thread("zkr-connect", [self = shared_from_this(), handle] {
       self->replace(std::unique_ptr<c_handle>(handle));
     }).detach();
-  } catch (const std::system_error&) {  // no thread to be had: the old handle goes on, until the next deadline
+  } catch (const std::system_error&) {  // Without a thread, the old handle stays until the next deadline.
     {
       const std::scoped_lock lock(mutex_);
       current_.reset(handle);
@@ -339,7 +343,7 @@ void c_session::replace(std::unique_ptr<c_handle> old) {
       return;
     }
   }
-  (void)start_handle();  // it has logged what went wrong; another deadline, another attempt
+  (void)start_handle();  // It logs its own failure. The next deadline causes another attempt.
   arm_deadline();
   look_names_up();
 }

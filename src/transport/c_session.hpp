@@ -22,30 +22,31 @@ namespace zkr::transport {
 /// A session event as the library gives it.
 struct session_notice {
   session_event::kind what = session_event::kind::disconnected;
-  // Of `connected` only:
+  // These members are set only for `connected`.
   std::int64_t session_id = 0;
   session_password password{};
   duration session_timeout{};
 };
 
-/// One session over libzookeeper-mt: a session_transport's inner half, which timers, posted work and the library's callbacks
-/// may outlive it with.
+/// One session over libzookeeper-mt. A session_transport owns it, but timers, posted work and the library's callbacks
+/// may keep it alive for longer.
 ///
-/// Threads. The library has two a handle. The completion thread runs completions and watchers, in the order of the
-/// wire: they report to the sink directly. The I/O thread runs completions of auth requests and log lines, some with
-/// the handle's lock held: they are noted and reported from the scheduler.
+/// Threads. The library has two for each handle. The completion thread runs completions and watchers in the order of
+/// the wire, and they call the sink directly. The I/O thread runs the completions of auth requests and logs lines,
+/// sometimes with the handle's lock held. These are queued, and reported from the scheduler.
 ///
 /// Locks, in the order in which they may be taken:
-///   delivery_   held around each call of the sink, so that they come one at a time;
+///   delivery_   is held around each call of the sink, to serialize those calls;
 ///   c_handle::sending, and then the handle's multi_gate;
-///   the library's own, inside its functions: a sink may submit();
-///   mutex_      the state below. Nothing is called with it held, but the allocator and, where noted, the scheduler.
-/// Nobody waits for delivery_ with a lock of the library or mutex_ held, and mutex_ is not held across a library
-/// function.
+///   the library's own locks, inside its functions, because a sink may call submit();
+///   mutex_      guards the state below. While it is held, only the allocator and, where noted, the scheduler are
+///               called.
+/// No thread waits for delivery_ while it holds mutex_ or a lock of the library, and mutex_ is not held across a
+/// library function.
 class c_session : public std::enable_shared_from_this<c_session> {
  public:
-  /// The library wakes its I/O thread with a byte in a pipe a request, and drops the connection when the pipe is full,
-  /// at 65,536.
+  /// The library wakes its I/O thread by writing one byte per request to a pipe. It drops the connection when that pipe
+  /// is full, at 65,536 bytes.
   static constexpr std::size_t most_in_flight = 20'000;
 
   c_session(transport_options options, sink& reports_to, scheduler& clock, resolver names);
@@ -63,7 +64,7 @@ class c_session : public std::enable_shared_from_this<c_session> {
   [[nodiscard]] std::vector<server_address> addresses();
   [[nodiscard]] dialer current_server();
   void close(unique_function<void()> done);
-  /// As close(), without a word to the sink: for a transport that is destroyed unclosed.
+  /// Like close(), but the sink gets no further call. A transport that is destroyed without close() uses it.
   void abandon();
   /// False in a forked child, where the library's threads do not exist and its descriptors are the parent's.
   [[nodiscard]] bool is_own_process() const noexcept;
@@ -72,7 +73,7 @@ class c_session : public std::enable_shared_from_this<c_session> {
   void complete(pending_call& call, errc code, const wire::reply& body, std::int64_t zxid);
   void report_session(c_handle& handle, zhandle_t* zh, const session_notice& notice);
   void report_watch(c_handle& handle, wire::event_type type, std::string_view path);
-  // From any thread, with locks of the library held perhaps: the reply is reported from the scheduler.
+  // Any thread may call this, even with locks of the library held. The reply is reported from the scheduler.
   void note_reply(pending_call& call, errc code);
 
  private:
@@ -137,33 +138,35 @@ class c_session : public std::enable_shared_from_this<c_session> {
   std::condition_variable_any idle_;
   pending_calls calls_;
   c_watches watches_;
-  std::size_t watching_again_ = 0;  ///< Reads under way that register what was forgotten.
+  std::size_t watching_again_ = 0;  ///< The reads in flight that restore forgotten watches.
   std::unique_ptr<c_handle> current_;
-  bool busy_ = false;  // a handle is being made or replaced
+  bool busy_ = false;  // a handle is being created or replaced
   bool opened_ = false;
   bool closing_ = false;
   bool closed_ = false;
-  bool settled_ = false;  // a handshake was answered: the handle is never replaced again
+  bool settled_ = false;  // a server has answered a handshake, so the handle is never replaced again
   bool over_ = false;     // expired, or authentication failed
   bool connected_ = false;
   std::uint64_t connection_ = 0;
   scheduler::timer deadline_ = 0;
   time_point started_;  // just before zookeeper_init
-  // The latest moment that is certain to lie before the end of the current connection: when its handshake was sent, or
-  // one of its answered requests submitted. (Not when the library told of the loss: by then it may be connected again.)
+  // The latest time that is certain to precede the end of the current connection: when its handshake or one of its
+  // answered requests was submitted. The time of the library's disconnect event would not do, because it may have
+  // reconnected by then.
   time_point touched_;
   std::vector<noted_reply> noted_;
-  std::size_t outstanding_ = 0;  // calls that the library has not answered, credentials aside
-  bool flushed_ = false;         // nothing that the library sends by itself after a reconnect can be half sent
+  std::size_t outstanding_ = 0;  // the calls that the library has not completed, except auth requests
+  bool flushed_ = false;  // the packets that the library sends by itself after a reconnect have been sent completely
   std::deque<held_request> held_;
-  bool pumping_ = false;  // the first of them is being given to the library, or another list of servers is
+  bool pumping_ = false;  // a thread is passing the first held request, or a new server list, to the library
 
   std::vector<server_name> servers_;
   std::vector<server_address> addresses_;  // empty until the first host name is resolved
   std::size_t first_address_ = 0;
   bool addresses_changed_ = false;  // the handle has an older list
-  bool leaving_ = false;            // the connection's server is in the list no more: nothing is sent until it is left
-  bool left_ = false;               // it was left, and the sink has not been told
+  // The current server was removed from the list, so no new request is accepted until the client has left it.
+  bool leaving_ = false;
+  bool left_ = false;  // the client has left that server, and has not yet notified the sink
   bool looking_up_ = false;
   scheduler::timer lookup_ = 0;
 };

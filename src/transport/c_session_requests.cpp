@@ -7,13 +7,13 @@
 #include "transport/request_check.hpp"
 #include "wire/keeper.hpp"
 
-// What goes through a session: requests, replies, events.
+// The requests, replies and events of a c_session.
 namespace zkr::transport {
 namespace {
 
-// The library numbers the requests of a process from time() up to -2, and then begins again. It takes the reply to
-// number -4 for one to credentials, and crashes if it has none and logs their scheme at the level INFO. So the level is
-// lowered near that number. The margin covers the requests that we cannot count.
+// The library numbers a process's requests from time() up to -2, and then starts again. It mistakes the reply to number
+// -4 for an auth reply. If it has no credentials, it then crashes while it logs their scheme at the level INFO. So the
+// level is lowered near that number. The margin covers the requests that we cannot count.
 void count_request_number() noexcept {
   constexpr std::uint32_t margin = 1'000'000;
   static std::atomic<std::uint32_t> next = static_cast<std::uint32_t>(std::time(nullptr));
@@ -22,7 +22,7 @@ void count_request_number() noexcept {
   if (into_margin == 2 * margin) next += static_cast<std::uint32_t>(std::time(nullptr));
 }
 
-/// Codes that the library gives to requests for which no reply came.
+/// Returns false for the codes that the library gives to requests without a reply.
 bool is_answer(errc code) noexcept {
   return code != errc::closing && code != errc::connection_loss && code != errc::operation_timeout &&
          code != errc::runtime_inconsistency;
@@ -31,7 +31,7 @@ bool is_answer(errc code) noexcept {
 /// A transaction waits at the gate only as long as its connection lasts.
 errc code_of_send(int status) noexcept { return status == gate_is_closed ? errc::connection_loss : to_errc(status); }
 
-/// A few, among which users' requests find their way.
+/// The limit is low, so that the application's requests can pass between these reads.
 constexpr std::size_t most_watched_again_at_once = 64;
 
 }  // namespace
@@ -43,10 +43,10 @@ struct c_session::taken_call {
   errc code = errc::ok;
   reply_info info;
   std::unique_ptr<multi_call> multi;
-  bool pump = false;                       // what was held may go now
-  std::optional<wire::event_type> missed;  // by a watch that was forgotten,
-  std::string missed_at;                   // and of which node
-  bool forgotten = false;                  // more such watches are to be set again
+  bool pump = false;                       // the held requests may be sent now
+  std::optional<wire::event_type> missed;  // the event that a forgotten watch has missed
+  std::string missed_at;                   // the path of that event
+  bool forgotten = false;                  // more forgotten watches have to be restored
 };
 
 // ---- requests -------------------------------------------------------------------------------------------------------
@@ -69,10 +69,11 @@ errc c_session::submit(std::uint64_t id, const wire::request& of, watch_mode wat
     const std::scoped_lock lock(mutex_);
     if (closing_) return errc::closed;
     if (!opened_ || over_) return errc::invalid_state;
-    // Between two handles; and credentials are for a handle that stays: a fresh one would not know them.
+    // There is no handle while one is being replaced. Credentials need a connected handle, because a replacement would
+    // not know them.
     if (!current_ || current_->zh == nullptr || (is_auth && !connected_)) return errc::connection_loss;
     if (!held_.empty() && !connected_) return errc::connection_loss;  // credentials wait for the next connection
-    if (leaving_ || left_) return errc::overloaded;                   // the end of the connection will be told
+    if (leaving_ || left_) return errc::overloaded;                   // The sink gets a disconnect event soon.
     if (calls_.in_use() >= most_in_flight) return errc::overloaded;
     handle = current_.get();
     zh = handle->zh;
@@ -119,11 +120,11 @@ void c_session::give(pending_call& call) noexcept {
   if (call.what != pending_call::kind::auth) ++outstanding_;
 }
 
-// With mutex_ held: the library did not take it.
+// With mutex_ held: the library has rejected the call.
 void c_session::refuse(pending_call& call, errc code) noexcept {
   if (call.what != pending_call::kind::auth) --outstanding_;
   if (code == errc::marshalling_error) {
-    calls_.retire(call);  // out of memory: whether it has kept the call is not known
+    calls_.retire(call);  // After running out of memory, the library may or may not have kept the call.
   } else {
     calls_.release(call);
   }
@@ -136,11 +137,11 @@ void c_session::take_back(held_request request) {
   held_.push_front(std::move(request));
 }
 
-// The library puts credentials at the head of what it has to send, even before the rest of a request of which a part
-// has left already: the server would take them for that part's end, a node's data perhaps. So they are given to it only
-// when nothing can be half sent: every earlier request is answered and, after a reconnect, one that was sent behind the
-// watches. What is submitted meanwhile waits behind them. A transaction likewise waits for a reply that opens
-// the multi_gate.
+// The library puts credentials at the head of its send queue, even ahead of the rest of a partly sent request. The
+// server would then read them as part of that request, perhaps as a znode's data. So the library gets credentials only
+// when nothing can be partly sent: every earlier request has been answered and, after a reconnect, so has one that was
+// sent after the watches. Requests that are submitted meanwhile wait behind the credentials. A transaction likewise
+// waits for a reply that opens the multi_gate.
 void c_session::pump() {
   change_servers();
   for (;;) {
@@ -175,7 +176,7 @@ void c_session::pump() {
     }
     const int status = next ? send(*handle, zh, *call, results, next->of.get(), next->watch) : send_probe(zh, *call);
     const auto code = code_of_send(status);
-    // Between two attempts to connect it refuses credentials.
+    // The library rejects credentials between two attempts to connect.
     const bool later = code == errc::invalid_state && is_unrecoverable(zh) == ZOK;
     const std::scoped_lock lock(mutex_);
     pumping_ = false;
@@ -189,7 +190,7 @@ void c_session::pump() {
     // From here on the handle may be closed, and the scheduler be gone.
     if (--handle->users == 0) idle_.notify_all();
     if (code == errc::ok) continue;
-    if (!next) return refuse(*call, code);  // the session is over, or memory is: there will be an event
+    if (!next) return refuse(*call, code);  // The session has ended or memory has run out. An event follows.
     if (retry) {
       take_back(*std::move(next));
       if (!at_gate && connection_ == connection) return;  // the next connection pumps again
@@ -311,7 +312,7 @@ void c_session::report_noted() {
   for (const auto& one : noted) {
     {
       const std::scoped_lock lock(mutex_);
-      if (one.call->ticket != one.ticket) continue;  // swept already
+      if (one.call->ticket != one.ticket) continue;  // The call has already been failed and released.
     }
     auto taken = take(*one.call, one.code, one.received);
     deliver(taken, taken.multi ? wire::reply(wire::multi_reply()) : wire::reply(), 0);
@@ -329,23 +330,23 @@ void c_session::report_session(c_handle& handle, zhandle_t* zh, const session_no
   session_event event;
   event.at = clock_.now();
   event.what = notice.what;
-  std::uint64_t lost = 0;  // a connection whose end the library did not tell
+  std::uint64_t lost = 0;  // a connection whose end the library has not reported
   std::vector<pending_call*> given_up;
   scheduler::timer deadline = 0;
   {
     const std::scoped_lock delivering(delivery_);
     {
       const std::scoped_lock lock(mutex_);
-      // The library takes Keeper's rejection for a session. The handshake's deadline replaces the handle.
+      // The library mistakes ClickHouse Keeper's rejection for a session. The handshake's deadline replaces the handle.
       if (notice.session_id == wire::keeper_rejection_session && !settled_) handle.retired = true;
       if (handle.retired || over_) return;
-      // Left before it could be told of: the next one will be.
+      // The client has already left this connection. The next one will be reported.
       if (notice.what == kind::connected && zoo_state(zh) == ZOO_NOTCONNECTED_STATE) return;
       handle.zh = zh;  // zookeeper_init may not have returned yet, and the sink may submit
       if (notice.what == kind::disconnected && !connected_) return;
       event.connection = connection_;
       if (notice.what == kind::connected) {
-        // It closes a socket without a word when its pipe is full.
+        // The library closes a socket without an event when its pipe is full.
         lost = connected_ ? connection_ : 0;
         event.connection = ++connection_;
         event.session_id = notice.session_id;
@@ -388,7 +389,7 @@ void c_session::report_session(c_handle& handle, zhandle_t* zh, const session_no
   watch_again();
 }
 
-// With mutex_ held. Requests are not carried over to another connection, credentials are.
+// With mutex_ held. Credentials are carried over to the next connection, but other requests are not.
 std::vector<pending_call*> c_session::give_up_held(bool keep_credentials) {
   std::vector<pending_call*> given_up;
   std::deque<held_request> kept;
@@ -440,8 +441,8 @@ void c_session::note_watch(pending_call& call, const wire::request& of, watch_mo
   }
 }
 
-// The connection is lost. The library may be quicker with the next one: then the server closes that too, and the one behind it
-// is in order.
+// Called after a disconnect. If the library reconnects before this has finished, the server closes that connection too
+// because of the oversized packet, and the following one works.
 void c_session::forget_watches(c_handle& handle, zhandle_t* zh) {
   std::vector<watched_node> all;
   {
@@ -455,7 +456,7 @@ void c_session::forget_watches(c_handle& handle, zhandle_t* zh) {
   if (--handle.users == 0) idle_.notify_all();
 }
 
-// With mutex_ held: the server has too much to do.
+// With mutex_ held: the server has throttled the read, so it is retried later.
 void c_session::watch_later(watched_node at) {
   watches_.ask_later(std::move(at));
   clock_.schedule(clock_.now() + options_.session_timeout / 10, [weak = weak_from_this()] {

@@ -7,13 +7,13 @@
 #include "transport/peer_socket.hpp"
 #include "wire/tcp.hpp"
 
-// Which servers a session goes to: lists that the user changes, and names that come to mean other addresses.
+// The choice of servers for a session, when the user changes the list or host names resolve to other addresses.
 //
-// The library's zoo_set_servers() compares addresses without ports, so that a list that differs by these alone changes
-// nothing; it keeps a list that cannot be resolved; and where it leaves a server it closes the socket on the calling
-// thread, without an event, with requests half sent and replies to come, which then meet those of the next connection.
-// So it is given addresses only, all of them new to it, and only while nothing is under way: without a connection, or
-// when all is answered.
+// The library's zoo_set_servers() has three faults. It compares addresses without their ports, so it ignores a list
+// that differs only in ports. It keeps a list that cannot be resolved. And when it leaves a server, it closes the
+// socket on the calling thread without an event, so that partly sent requests and outstanding replies mix with those of
+// the next connection. It therefore gets only numeric addresses, all of them new to it, and only while it is
+// disconnected or nothing is in flight.
 namespace zkr::transport {
 namespace {
 
@@ -52,7 +52,7 @@ result<void> c_session::set_servers(const std::string& hosts) {
   if (handle != nullptr) {
     const auto at = peer_of(zh);
     const std::scoped_lock lock(mutex_);
-    // A connection that has ended meanwhile has given the list to the library, or will.
+    // If the connection has ended meanwhile, the library has got the list or will get it.
     if (connected_ && addresses_changed_ && (!at || !is_listed(addresses_, *at))) leaving_ = true;
     if (--handle->users == 0) idle_.notify_all();
   }
@@ -60,8 +60,8 @@ result<void> c_session::set_servers(const std::string& hosts) {
   return {};
 }
 
-// The library fails what is outstanding, and begins with the new list: in its own order it might come back to the server
-// that was left (ZOOKEEPER-2466), which accepts connections perhaps and answers nothing on them.
+// The library fails the outstanding requests, and starts with the new list. In its own order, it might return to the
+// server that it has left (ZOOKEEPER-2466), which may accept connections without answering.
 bool c_session::leave_server() {
   if (!is_own_process()) return false;
   c_handle* handle = nullptr;
@@ -70,7 +70,8 @@ bool c_session::leave_server() {
     std::unique_lock lock(mutex_);
     if (leaving_ || left_ || closing_ || over_ || !current_) return false;
     if (!connected_) {
-      // A server that takes connections and answers nothing keeps the library for 2/3 T. Given another list, it leaves it.
+      // The library waits for 2/3 T at a server that accepts connections without answering. A new list makes it leave
+      // that server.
       if (!settled_) return false;
       std::rotate(addresses_.begin(), addresses_.begin() + 1, addresses_.end());
       addresses_changed_ = true;
@@ -125,7 +126,7 @@ std::vector<server_address> c_session::addresses() {
   return addresses_;
 }
 
-// Gives the library the list that it does not have yet, if this is the moment.
+// Passes a changed server list to the library, if that is safe now.
 void c_session::change_servers() {
   c_handle* handle = nullptr;
   zhandle_t* zh = nullptr;
@@ -135,7 +136,8 @@ void c_session::change_servers() {
     const std::scoped_lock lock(mutex_);
     if (!addresses_changed_ || pumping_ || closing_ || over_ || !current_ || current_->zh == nullptr) return;
     if (connected_ && (!leaving_ || outstanding_ > 0 || !held_.empty())) return;
-    // After a reconnect the library's own packets may be half sent still: then the reply to the probe leads here again.
+    // After a reconnect, the library's own packets may still be partly sent. The reply to the probe then calls this
+    // again.
     if (!connected_ || flushed_) {
       list = connect_string(addresses_, 0);
       left_ = connected_;
@@ -155,7 +157,7 @@ void c_session::change_servers() {
     // otherwise be inside that warning at each later change.
     limit_log_level(ZOO_LOG_LEVEL_ERROR);
     handle->log.gate().begin_epoch();
-    // Nobody's address: the socket, if there is one, is closed, and whatever follows is a change.
+    // An unused address makes the library close its socket, if it has one, and treat the next list as a change.
     zoo_set_servers(zh, "127.255.255.254:1");
     zoo_set_servers(zh, list.c_str());
   }
@@ -186,8 +188,8 @@ void c_session::report_left() {
 
 // ---- names ----------------------------------------------------------------------------------------------------------
 //
-// A connection that works is not left for what a name server says; once it is lost, names are looked up again and again
-// until there is another.
+// A DNS change does not end a working connection. After a disconnect, the names are looked up repeatedly until there is
+// a new connection.
 
 void c_session::look_names_up() {
   std::vector<server_name> servers;
@@ -237,7 +239,7 @@ void c_session::on_lookup(const std::vector<server_name>& servers, const lookup_
   pump();
 }
 
-// With mutex_ held. The scheduler takes the work and does not run it here.
+// With mutex_ held. The scheduler does not run the task inside this call.
 void c_session::arm_lookup() {
   if (connected_ || closing_ || lookup_ != 0) return;
   const auto pause = std::clamp<duration>(options_.session_timeout / 6, 100ms, 10s);

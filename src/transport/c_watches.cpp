@@ -6,7 +6,7 @@ namespace zkr::transport {
 
 namespace {
 
-/// The transaction that last changed what a read shows.
+/// Returns the zxid of the last change of the data or the children that a read has returned.
 std::int64_t last_change(const wire::reply& body) {
   if (const auto* const node = std::get_if<wire::stat_reply>(&body)) return node->stat.mzxid;
   if (const auto* const node = std::get_if<wire::get_data_reply>(&body)) return node->stat.mzxid;
@@ -60,7 +60,7 @@ void c_watches::removed(const watched_node& at) {
   if (found != all.end() && found->second.unwanted) all.erase(found);
 }
 
-// Those of data first: to register them again takes a reply without data; those of children take all names.
+// Data watches are forgotten first, because restoring one returns only a stat, whereas a child watch returns all names.
 std::vector<watched_node> c_watches::to_forget() {
   std::vector<watched_node> all;
   std::size_t bytes = 0;
@@ -109,7 +109,7 @@ std::optional<watched_node> c_watches::next_forgotten() {
     const auto& all = places(next.children);
     const auto found = all.find(next.path);
     if (found != all.end() && found->second.needs_read())
-      return next;  // nor registered meanwhile by a read of somebody else's
+      return next;  // Another read may have restored the watch meanwhile.
   }
   return std::nullopt;
 }

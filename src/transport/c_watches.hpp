@@ -19,28 +19,28 @@ struct watched_node {
   bool children = false;
 };
 
-/// What libzookeeper watches for one session. After a reconnect it registers all of that in one packet, and a server closes the
-/// connection over one of 1 MiB, again and again (ZOOKEEPER-706). So it has to forget what is too much for that while there is
-/// no connection, and reads register those again. Not synchronised.
+/// Mirrors the watches that libzookeeper has for one session. After a reconnect, the library restores all of them in
+/// one packet. If that exceeds 1 MiB, the server closes the connection every time (ZOOKEEPER-706). So the library is
+/// made to forget the excess while it is disconnected, and reads set those watches again. The class is not thread-safe.
 class c_watches {
  public:
-  /// @param most_bytes  of paths in the packet, with `overhead` for each.
+  /// @param most_bytes  the limit for the paths in that packet, counting `overhead` for each path.
   c_watches(std::size_t most_bytes, std::size_t overhead) : most_bytes_(most_bytes), overhead_(overhead) {}
 
-  /// A read that leaves a watch was answered; `exists` leaves it also where there is no node.
-  /// @return what the watch before it has missed, where that was forgotten.
+  /// Records the reply to a read that sets a watch. `exists` sets one even if the znode is missing.
+  /// @return the event that the previous watch has missed, if that watch had to be restored by a read.
   std::optional<wire::event_type> answered(const watched_node& at, bool exists, errc code, const wire::reply& body);
   void fired(wire::event_type type, std::string_view path);
-  /// Nobody wants it any more, and the server is told so.
+  /// Records that a removal of the watch is being sent to the server.
   void unwanted(const watched_node& at);
-  /// That has reached the server.
+  /// Records that the server has confirmed that removal.
   void removed(const watched_node& at);
 
-  /// What the library has to forget now that the connection is lost.
+  /// Returns the watches that the library has to forget after a disconnect.
   [[nodiscard]] std::vector<watched_node> to_forget();
   /// The library ignores the reply to its packet, which a server may have throttled. So reads confirm every watch.
   void doubt_all();
-  /// What is to be registered by a read, one after the other; each connection begins anew.
+  /// Starts the list of the watches that reads have to restore. Each connection starts a new list.
   void begin_again();
   [[nodiscard]] std::optional<watched_node> next_forgotten();
   void ask_later(watched_node at) { again_.push_back(std::move(at)); }
@@ -54,7 +54,7 @@ class c_watches {
     std::size_t operator()(std::string_view text) const noexcept { return std::hash<std::string_view>{}(text); }
   };
   struct place {
-    std::int64_t seen = absent;  ///< The transaction that last changed what is watched.
+    std::int64_t seen = absent;  ///< The zxid of the last change of the watched data or children.
     bool forgotten = false;
     bool unwanted = false;
     bool doubted = false;

@@ -8,7 +8,8 @@
 
 namespace zkr::transport {
 
-/// A request with a chroot before each of its paths; views of this object, and of what the request was made of.
+/// A request with the chroot prepended to each path. Its views point into this object and into the original request's
+/// data.
 class rooted_request {
  public:
   rooted_request(const wire::request& of, std::string_view chroot);
@@ -19,9 +20,9 @@ class rooted_request {
   wire::request request_;
 };
 
-/// A path of the server's as the client knows it. What does not lie below the chroot stays as it is.
+/// Removes the chroot from a server's path. A path outside the chroot stays as it is.
 [[nodiscard]] std::string_view without_chroot(std::string_view path, std::string_view chroot) noexcept;
-/// Likewise all paths in a reply.
+/// Removes the chroot from all paths in a reply.
 void remove_chroot(wire::reply& from, std::string_view chroot) noexcept;
 
 }  // namespace zkr::transport

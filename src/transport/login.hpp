@@ -8,12 +8,12 @@
 
 namespace zkr::transport {
 
-/// The client's side of one login by SASL DIGEST-MD5: what to send, and what came of it. No I/O.
+/// The client's side of one SASL DIGEST-MD5 authentication. It produces the tokens and the result, and does no I/O.
 class login final : public wire::sasl_login {
  public:
   using step = wire::sasl_step;
 
-  /// @param nonce  never used before, and not to be guessed.
+  /// @param nonce  must be unique and unpredictable.
   login(const login_options& who, std::string nonce) : who_(who), nonce_(std::move(nonce)) {}
 
   [[nodiscard]] step begin() override { return {step::kind::send, {}}; }
@@ -24,7 +24,7 @@ class login final : public wire::sasl_login {
 
   const login_options who_;
   const std::string nonce_;
-  std::string expected_;  // the server's proof that it knows the password, too
+  std::string expected_;  // the server's proof that it knows the password too
 };
 
 }  // namespace zkr::transport

@@ -14,13 +14,12 @@ namespace zkr::transport {
 /// - Each attempt to connect has `handshake_timeout` (2/3 of the session timeout if that is zero or less), from the
 ///   first packet to the response, unless a rule of docs/design/connecting.md changes that limit.
 /// - The client must restore its watches and credentials after a reconnect.
-/// - A sequential create of "/" under a chroot is an invalid_path, because it would leave the chroot.
 ///
-/// @param clock  a runtime's: a simulated one has no sockets, and open() fails.
+/// @param clock  the scheduler of a real runtime. With a simulated one, which has no sockets, open() fails.
 [[nodiscard]] std::unique_ptr<transport> make_native_transport(const transport_options& options, sink& reports_to,
                                                                scheduler& clock);
 
-/// The same with another way from names to addresses.
+/// The same with another resolver.
 [[nodiscard]] std::unique_ptr<transport> make_native_transport_with(const transport_options& options, sink& reports_to,
                                                                     scheduler& clock, resolver names);
 

@@ -8,7 +8,7 @@ namespace zkr::transport {
 
 result<std::vector<server_name>> check_options(const transport_options& options) {
   const auto timeout = std::chrono::duration_cast<std::chrono::milliseconds>(options.session_timeout);
-  // libzookeeper takes zero and less, and spins; the protocol has an int.
+  // libzookeeper accepts zero and less, and then spins. The protocol has a 32-bit field.
   if (timeout.count() < 1 || timeout.count() > INT_MAX) {
     return error(errc::invalid_argument, "connect", {}, "the session timeout must be between 1 ms and 24 days");
   }

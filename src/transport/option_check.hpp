@@ -7,9 +7,9 @@
 
 namespace zkr::transport {
 
-/// What is wrong with a transport's options, or the servers that they name.
+/// Validates a transport's options, and returns the servers that they list.
 ///
-/// @par Errors  invalid_argument: the session time-out or the host list; invalid_path: the chroot.
+/// @par Errors  invalid_argument: the session timeout or the host list; invalid_path: the chroot.
 [[nodiscard]] result<std::vector<server_name>> check_options(const transport_options& options);
 
 }  // namespace zkr::transport

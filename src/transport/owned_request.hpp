@@ -7,7 +7,8 @@
 
 namespace zkr::transport {
 
-/// A request that is sent later: it owns what it refers to. Made of those only that check_request() lets through.
+/// A copy of a request that owns its strings, for sending later. It supports only the requests that check_request()
+/// accepts.
 class owned_request {
  public:
   explicit owned_request(const wire::request& of);
@@ -22,7 +23,7 @@ class owned_request {
   struct keeper;
 
   wire::request request_;
-  std::forward_list<std::string> texts_;  // elements stay where they are when it is moved
+  std::forward_list<std::string> texts_;  // The elements keep their addresses when the list is moved.
 };
 
 }  // namespace zkr::transport

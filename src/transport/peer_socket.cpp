@@ -18,7 +18,7 @@ bool leads_to(int fd, const server_address& server) {
          to_server_address(peer, length) == server;
 }
 
-/// The one descriptor that leads there; -1 where there is none, or another besides.
+/// Returns the descriptor that is connected to the server, or -1 unless there is exactly one.
 int only_descriptor_to(const server_address& server) {
   const std::unique_ptr<DIR, int (*)(DIR*)> all(::opendir("/proc/self/fd"), ::closedir);
   if (!all) return -1;
@@ -49,7 +49,7 @@ std::optional<server_address> to_server_address(const sockaddr_storage& of, sock
 bool hang_up_on(const server_address& server) noexcept {
   const int fd = only_descriptor_to(server);
   if (fd == -1) return false;
-  // The number may have come to mean something else; what the copy means stays.
+  // Another thread may reuse the descriptor's number at any time. A duplicate stays the same socket.
   const int copy = ::fcntl(fd, F_DUPFD_CLOEXEC, 0);
   if (copy == -1) return false;
   const bool done = leads_to(copy, server) && ::shutdown(copy, SHUT_RDWR) == 0;

@@ -12,30 +12,31 @@
 
 namespace zkr::transport {
 
-/// A request that the C library has and has not answered: what a completion's `data` points to.
+/// A request that libzookeeper has not completed yet. A completion's `data` points to it.
 ///
-/// Guarded by the session's mutex, but for `session`, by which a completion finds that mutex.
+/// The session's mutex guards it, except for `session`, through which a completion finds that mutex.
 struct pending_call {
   std::atomic<c_session*> session{nullptr};
-  std::uint64_t ticket = 0;  ///< Grows by one a call; 0: not in use.
-  enum class kind : std::uint8_t { request, auth, probe, watch } what = kind::request;  ///< `watch`: a forgotten one.
+  std::uint64_t ticket = 0;  ///< A serial number, or 0 if the entry is not in use.
+  /// `watch` restores a forgotten watch.
+  enum class kind : std::uint8_t { request, auth, probe, watch } what = kind::request;
   bool in_library = false;
-  std::uint64_t epoch = 0;  ///< Of the multi_gate, when the library got the call.
-  std::uint64_t id = 0;     ///< The submitter's.
+  std::uint64_t epoch = 0;  ///< The multi_gate's epoch when the library got the call.
+  std::uint64_t id = 0;     ///< The ID that was passed to submit().
   c_handle* handle = nullptr;
   time_point submitted;
-  /// What the request does about watches, and whose; `exists` sets one also where there is no node.
+  /// The request's effect on the watch `at`. `sets_anyway` is for `exists`, which sets a watch even on a missing znode.
   enum class watch_use : std::uint8_t { nothing, sets, sets_anyway, ends } watching = watch_use::nothing;
   watched_node at;
-  std::unique_ptr<multi_call> multi;  ///< What the library writes a transaction's results into.
-  /// Set when all of `multi` is prepared, read before anything else of it. The library's own locks order the two as
-  /// well, but the thread sanitizer is told to look past what the library does.
+  std::unique_ptr<multi_call> multi;  ///< The buffers for a transaction's results.
+  /// It is set when `multi` is fully prepared, and is read before `multi`. The library's own locks order these accesses
+  /// too, but the thread sanitizer is configured to ignore the library.
   std::atomic<bool> prepared{false};
   pending_call* next_free = nullptr;
 };
 
-/// All of a session's pending calls. Addresses stay valid for the table's life; the library forgets calls when it is
-/// closed (ZOOKEEPER-3868), so they are never its to free. Not synchronised.
+/// All pending calls of a session. Their addresses stay valid for the life of the table. The library never owns them,
+/// because it forgets calls when it is closed (ZOOKEEPER-3868). The class is not thread-safe.
 class pending_calls {
  public:
   explicit pending_calls(c_session& session) : session_(session) {}
@@ -64,7 +65,7 @@ class pending_calls {
     free_ = &call;
   }
 
-  /// As release(), but the place is never used again: a completion may come for it nevertheless.
+  /// Like release(), but the entry is never reused, because a completion may still arrive for it.
   void retire(pending_call& call) noexcept {
     call.multi.reset();
     call.ticket = 0;

@@ -65,7 +65,7 @@ bool is_read_with_watch(const wire::request& of) {
 
 bool is_sequential(std::int32_t flags) noexcept { return flags == 2 || flags == 3 || flags == 6; }
 
-/// Text that goes to the library without a length would end at the first zero byte.
+/// The library takes C strings, which would be truncated at the first NUL.
 bool is_c_text(std::string_view text) noexcept { return text.find('\0') == std::string_view::npos; }
 
 errc check_acl(const acl_list& list) noexcept {

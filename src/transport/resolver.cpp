@@ -44,7 +44,7 @@ error bad_entry(std::string_view entry, std::string_view why) {
 }
 
 bool is_name(std::string_view text) noexcept {
-  // What names and IPv4 addresses are made of; underscores stand in many container networks' names.
+  // These are the characters of host names and IPv4 addresses. Many container networks use underscores in names.
   return !text.empty() && std::all_of(text.begin(), text.end(), [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '.' ||
            c == '_';
@@ -92,7 +92,7 @@ class canonical_names {
     const std::scoped_lock lock(mutex_);
     by_host_[host] = std::move(name);
   }
-  /// The result has a final dot, which turns the search off.
+  /// The result has a final dot, which disables the search domains.
   [[nodiscard]] std::optional<std::string> find(const std::string& host) {
     const std::scoped_lock lock(mutex_);
     const auto found = by_host_.find(host);

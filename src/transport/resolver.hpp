@@ -8,9 +8,8 @@
 
 #include "zkrecipes/result.hpp"
 
-// From "zk1:2181,zk2,[::1]:2181" to the addresses that the C library is given. It is never given a name: it would
-// resolve it again and again, and a list of even length makes it skip every other server after a disconnect
-// (ZOOKEEPER-2466).
+// Turns "zk1:2181,zk2,[::1]:2181" into numeric addresses. libzookeeper never gets a host name, because it would resolve
+// the name repeatedly, and a list of even length makes it skip every other server after a disconnect (ZOOKEEPER-2466).
 namespace zkr::transport {
 
 inline constexpr std::uint16_t default_port = 2181;
@@ -27,7 +26,8 @@ struct server_name {
 struct server_address {
   std::string ip;  ///< IPv6 without brackets, with its scope where it has one ("fe80::1%eth0").
   std::uint16_t port = default_port;
-  std::string name = {};   ///< As the user has it; of two the first. What a certificate has to have.
+  /// The host as the user wrote it, which a certificate must match. If two names share the address, it is the first.
+  std::string name = {};
   bool withdrawn = false;  ///< The name server has since said that the name does not exist.
 
   /// Whether they are the same server.
@@ -57,7 +57,7 @@ struct server_address {
 /// The numeric addresses of a host, of all families. Blocks. The error is `resolve_failed` if the name does not exist, and
 /// `io_error` if the failure may be temporary.
 using lookup = std::function<result<std::vector<std::string>>(const std::string& host)>;
-/// getaddrinfo.
+/// Resolves a host with getaddrinfo().
 [[nodiscard]] result<std::vector<std::string>> look_up(const std::string& host);
 
 /// A random order, so that clients spread over the servers.
@@ -80,7 +80,7 @@ struct resolved_servers {
 [[nodiscard]] result<resolved_servers> resolve(const std::vector<server_name>& servers, const resolver& how,
                                                const std::vector<server_address>& known = {});
 
-/// What was found now, in the order of `before` as far as it was there, so that a list that is gone through stays one.
+/// Sorts `found` into the order of `before`, with new addresses last, so that a round over the list can continue.
 [[nodiscard]] std::vector<server_address> in_order_of(const std::vector<server_address>& before,
                                                       std::vector<server_address> found);
 
@@ -91,9 +91,9 @@ struct resolved_servers {
 /// Whether a host is a name, whose addresses may change.
 [[nodiscard]] bool needs_lookup(const server_name& server);
 
-/// The list in the C library's notation ("10.0.0.1:2181,::1:2181", without brackets), beginning with the entry number
-/// `first` (modulo the length). A list of even length is made odd by repeating an entry: after a disconnect the library
-/// advances by two, and would never come to the others (ZOOKEEPER-2466).
+/// Returns the list in libzookeeper's notation ("10.0.0.1:2181,::1:2181", without brackets), starting at the index
+/// `first` (modulo the length). A list of even length gets one entry repeated, because the library advances by two
+/// after a disconnect, and would never reach the other half (ZOOKEEPER-2466).
 [[nodiscard]] std::string connect_string(const std::vector<server_address>& addresses, std::size_t first);
 
 }  // namespace zkr::transport

@@ -15,7 +15,7 @@
 namespace zkr::transport {
 
 /// Holds the bytes that a connection has yet to write, and decides when they leave. A single request leaves at once,
-/// for a short latency. Requests that come in numbers wait for each other, and share a system call.
+/// for a short latency. A burst of requests is coalesced into one system call.
 ///
 /// The class does no I/O. The session's mutex guards it, except where a function says otherwise.
 class send_buffer {

@@ -12,10 +12,10 @@
 #include "transport/notice.hpp"
 #include "zkrecipes/scheduler.hpp"
 
-// The C library's log lines. They come on whichever thread logs, an application's own included, mostly with locks of
-// the library held, and without a word on whose handle they are about. So each handle gets a callback function of its
-// own, and that function puts warnings and errors into a bounded queue and posts their delivery. It also tells the
-// handle's multi_gate of each error.
+// Captures libzookeeper's log. The library logs on any thread, including the application's, usually with its locks
+// held, and does not say which handle a line is about. So each handle gets its own callback function, which puts
+// warnings and errors into a bounded queue and posts their delivery. It also notifies the handle's multi_gate of each
+// error.
 namespace zkr::transport {
 
 struct log_line {
@@ -24,14 +24,14 @@ struct log_line {
   std::optional<notice> event = {};  ///< Set if the line describes such an event.
 };
 
-/// Takes "2026-01-02 03:04:05,678:99(0x7f01):ZOO_WARN@do_io@380: text" apart; any other line has the level `info`.
+/// Parses "2026-01-02 03:04:05,678:99(0x7f01):ZOO_WARN@do_io@380: text". Any other line gets the level `info`.
 [[nodiscard]] log_line parse_log_line(std::string_view line);
 
 /// Switches the library's log on, for errors only, if the program has switched it off. The caller must not hold a gate.
 void keep_errors_logged();
 
-/// Lines on their way to a sink. A disconnected handle can log 15,000 lines a second: beyond a burst, few a minute pass, and
-/// the number of those that were dropped is told.
+/// Queues log lines for a sink, with a rate limit, because a disconnected handle can log 15,000 lines per second. After
+/// a burst, only a few lines per minute pass, and the number of dropped lines is reported.
 class log_queue {
  public:
   static constexpr std::size_t burst = 10;
@@ -39,18 +39,19 @@ class log_queue {
 
   explicit log_queue(scheduler& clock) : clock_(clock) {}
 
-  /// What to do when the first line has come since take(). Posts, and nothing else: the library's locks may be held.
+  /// Sets the callback for the first line after each take(). It must only post work, because the library's locks may be
+  /// held.
   void on_first(unique_function<void()> notify);
-  /// Any thread, whatever locks it holds.
+  /// Any thread may call these, whatever locks it holds.
   void push(std::string_view line);
   void push(log_line line);
-  /// What has come since the last call, and a line on what was dropped meanwhile.
+  /// Returns the lines since the last call, and a line with the number of dropped ones, if any.
   [[nodiscard]] std::vector<log_line> take();
 
  private:
   scheduler& clock_;
   std::mutex mutex_;
-  unique_function<void()> notify_;  // guarded by mutex_, as all that follows
+  unique_function<void()> notify_;  // guarded by mutex_, as are the members below
   std::vector<log_line> waiting_;
   std::size_t tokens_ = burst;
   time_point refilled_{};

@@ -19,7 +19,7 @@ class attempts {
     duration timeout;                             ///< The session timeout.
     time_point session_ends = time_point::min();  ///< When the servers may expire the session.
     time_point lease_ends = time_point::min();    ///< When the client's locks run out.
-    bool was_denied = false;                      ///< Whether a server has called the session expired.
+    bool was_denied = false;                      ///< Whether a server has reported the session as expired.
 
     [[nodiscard]] bool has_lease() const noexcept { return now < lease_ends; }
   };

@@ -11,7 +11,7 @@
 
 namespace zkr::transport {
 
-/// Remembers the latest failure at each address, and selects the one that says most about why there is no connection. For
+/// Remembers the latest failure at each address, and selects the most informative one. For
 /// example, "this port requires TLS" at 127.0.0.1 says more than "Connection refused" at ::1.
 class connect_failures {
  public:

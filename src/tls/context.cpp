@@ -21,7 +21,7 @@ namespace {
 
 using role = wire::tls_setup::role;
 
-// Without this OpenSSL would ask at the terminal.
+// Without this callback, OpenSSL would prompt at the terminal.
 int give_password(char* into, int room, int /*writing*/, void* password) {
   const auto& text = *static_cast<const std::string*>(password);
   if (text.empty() || text.size() > static_cast<std::size_t>(room)) return -1;
@@ -81,7 +81,7 @@ bool is_on_delta_crl(const X509_STORE_CTX* check) {
   return found;
 }
 
-/// OpenSSL calls this for each error, and at last for each certificate that it has found valid.
+/// OpenSSL calls this for each error, and finally for each certificate that it has found valid.
 int amend_crl_verdict(int is_valid, X509_STORE_CTX* check) {
   if (is_valid != 0 && is_on_delta_crl(check)) {
     X509_STORE_CTX_set_error(check, X509_V_ERR_CERT_REVOKED);

@@ -21,15 +21,15 @@ struct deleter {
 template <typename T>
 using owned = std::unique_ptr<T, deleter>;
 
-/// OpenSSL's words for its last error, which is forgotten.
+/// Returns OpenSSL's message for its last error, and clears the error queue.
 [[nodiscard]] std::string last_error();
 
-/// What the files of a setup amount to; made again when one of them has changed.
+/// The SSL_CTX for the files of a TLS setup. It is rebuilt when one of the files has changed.
 class context {
  public:
   explicit context(const wire::tls_setup& how) : how_(how) {}
 
-  /// A connection's state; null: `problem` says which file is wrong, and how.
+  /// Creates the SSL object for a connection. On failure, it returns null, and `problem` names the file and its fault.
   [[nodiscard]] owned<SSL> open(std::string& problem);
   [[nodiscard]] const wire::tls_setup& setup() const noexcept { return how_; }
 

@@ -64,7 +64,8 @@ bool is_unknown_issuer(long verdict) noexcept {
          verdict == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT || verdict == X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE;
 }
 
-/// Alerts that say something of our certificate; TLS 1.3 sends them when the handshake is over for us.
+/// Whether the peer's alert is about our certificate. In TLS 1.3, such an alert arrives after our side of the handshake
+/// is complete.
 bool is_about_our_certificate(int reason) noexcept {
   switch (reason) {
     case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
@@ -80,7 +81,7 @@ bool is_about_our_certificate(int reason) noexcept {
 
 std::string subject_of(const X509* certificate) {
   const owned<BIO> text(BIO_new(BIO_s_mem()));
-  // As Java's X500Principal: the last part first, letters beyond ASCII as they are.
+  // This is the format of Java's X500Principal: the last component first, and non-ASCII characters unescaped.
   X509_NAME_print_ex(text.get(), X509_get_subject_name(certificate), 0, XN_FLAG_RFC2253 & ~ASN1_STRFLGS_ESC_MSB);
   char* data = nullptr;
   const long size = BIO_get_mem_data(text.get(), &data);
@@ -98,10 +99,10 @@ std::optional<wire::certificate_expiry> first_to_expire(const X509* first, const
   return wire::certificate_expiry{subject_of(first), timegm(&end)};
 }
 
-/// One end of a connection.
+/// One end of a TLS connection.
 ///
-/// Locks: mutex_ is held around all of OpenSSL's calls and the writes below, for any thread writes. Handlers run without it, on
-/// the stream's thread alone.
+/// Any thread may write, so mutex_ is held around all calls of OpenSSL and all writes to the underlying stream.
+/// Handlers run without it, and only on the stream's thread.
 class tls_stream final : public wire::stream, public std::enable_shared_from_this<tls_stream> {
  public:
   tls_stream(std::shared_ptr<stream> below, scheduler& clock) : below_(std::move(below)), clock_(clock) {}
@@ -122,7 +123,7 @@ class tls_stream final : public wire::stream, public std::enable_shared_from_thi
     received_ = BIO_new(BIO_s_mem());
     to_send_ = BIO_new(BIO_s_mem());
     BIO_set_mem_eof_return(received_, -1);
-    SSL_set_bio(ssl_.get(), received_, to_send_);  // which owns them now
+    SSL_set_bio(ssl_.get(), received_, to_send_);  // `ssl_` now owns both BIOs.
     if (!is_client_) return SSL_set_accept_state(ssl_.get());
     SSL_set_connect_state(ssl_.get());
     if (expect_server(ssl_.get(), name, from.setup().files.check_names)) return;
@@ -153,7 +154,7 @@ class tls_stream final : public wire::stream, public std::enable_shared_from_thi
     const std::scoped_lock lock(mutex_);
     std::size_t got = 0;
     more_ = false;
-    ERR_clear_error();  // what others left on this thread
+    ERR_clear_error();  // Other code may have left errors on this thread.
     while (!over_) {
       const int now = got == size ? 0 : SSL_read(ssl_.get(), into + got, static_cast<int>(size - got));
       if (now > 0) {
@@ -161,7 +162,7 @@ class tls_stream final : public wire::stream, public std::enable_shared_from_thi
         continue;
       }
       if (got == size) {
-        more_ = true;  // perhaps: whoever reads again finds out
+        more_ = true;  // There may be more data. The next read finds out.
         break;
       }
       look_at_failure(now);
@@ -177,7 +178,7 @@ class tls_stream final : public wire::stream, public std::enable_shared_from_thi
     if (over_) return {0, true};
     if (!rest_.empty()) return {0, false};
     ERR_clear_error();
-    // Until both ends know each other nothing leaves; what was written then follows by itself.
+    // Data that is written before the handshake has finished is buffered, and sent afterwards.
     if (!early_.empty() || !SSL_is_init_finished(ssl_.get())) {
       early_.append(bytes);
       send_early();
@@ -195,7 +196,7 @@ class tls_stream final : public wire::stream, public std::enable_shared_from_thi
       taken += static_cast<std::size_t>(now);
       push();
     }
-    // Who wrote all of it does not ask for room: the end of it leaves by itself.
+    // A caller whose bytes were all accepted does not call when_writable(), so the stream flushes the rest itself.
     if (taken == bytes.size() && !rest_.empty()) {
       clock_.post([weak = weak_from_this()] {
         if (const auto self = weak.lock()) self->wait_for_room();
@@ -252,7 +253,7 @@ class tls_stream final : public wire::stream, public std::enable_shared_from_thi
  private:
   static constexpr std::size_t largest_piece = std::size_t{64} << 10U;
 
-  // With mutex_ held, all of these:
+  // The following functions need mutex_.
 
   void look_at_failure(int result) {
     const int kind = SSL_get_error(ssl_.get(), result);
@@ -289,7 +290,8 @@ class tls_stream final : public wire::stream, public std::enable_shared_from_thi
     }
   }
 
-  /// What OpenSSL wants to send leaves, or waits in `rest_`. Also where all is over: the other end is told why.
+  /// Sends OpenSSL's pending output, or keeps it in `rest_`. It also runs after a failure, so that the peer gets the
+  /// alert.
   void push() {
     const auto size = BIO_ctrl_pending(to_send_);
     if (size == 0) return;
@@ -303,7 +305,7 @@ class tls_stream final : public wire::stream, public std::enable_shared_from_thi
   }
 
   bool receive() {
-    std::array<char, 17 << 10U> piece;  // more than a record
+    std::array<char, 17 << 10U> piece;  // larger than a TLS record
     const auto got = below_->read(piece.data(), piece.size());
     if (got.bytes > 0) BIO_write(received_, piece.data(), static_cast<int>(got.bytes));
     if (got.over && got.bytes == 0) {
@@ -317,7 +319,7 @@ class tls_stream final : public wire::stream, public std::enable_shared_from_thi
     return got.bytes > 0;
   }
 
-  // On the stream's thread, without the lock:
+  // The following functions run on the stream's thread, without the lock.
 
   void wait_for_room() {
     if (closed_ || std::exchange(waits_for_room_, true)) return;
@@ -351,17 +353,17 @@ class tls_stream final : public wire::stream, public std::enable_shared_from_thi
   BIO* received_ = nullptr;
   BIO* to_send_ = nullptr;
   std::string early_;  // written before the handshake was over
-  std::string rest_;   // encrypted, and not taken by the stream below
+  std::string rest_;   // encrypted bytes that the underlying stream has not accepted yet
   std::string problem_;
-  wire::end_cause cause_ = wire::end_cause::tls_failed;  // that of problem_
-  bool more_ = false;      // something may be left to read that the stream below does not know of
-  bool has_sent_ = false;  // so there was a connection
+  wire::end_cause cause_ = wire::end_cause::tls_failed;  // the cause of problem_
+  bool more_ = false;      // OpenSSL may have buffered data, which the underlying stream cannot signal
+  bool has_sent_ = false;  // shows that the TCP connection was established
   bool over_ = false;
 
-  // Of the stream's thread:
+  // Only the stream's thread uses these members.
   handler on_room_;
   bool waits_for_room_ = false;
-  bool closed_ = false;  // written with mutex_ held, too
+  bool closed_ = false;  // its writer also holds mutex_
 };
 
 class wrapper final : public wire::tls_wrapper {
@@ -382,7 +384,7 @@ class wrapper final : public wire::tls_wrapper {
 }  // namespace
 
 std::shared_ptr<wire::tls_wrapper> make_wrapper(const wire::tls_setup& how, scheduler& clock) {
-  // At the end of a process threads may still be at work: OpenSSL must not end before them.
+  // Other threads may still use OpenSSL while the process exits, so its atexit cleanup is disabled.
   [[maybe_unused]] static const int lasting = OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
   return std::make_shared<wrapper>(how, clock);
 }

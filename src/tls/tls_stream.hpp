@@ -4,7 +4,8 @@
 
 namespace zkr::tls {
 
-/// TLS by OpenSSL, which works on memory: bytes go through the stream below, so that event loops stay as they are.
+/// Creates the TLS wrapper. OpenSSL works on memory buffers, and the underlying stream does the I/O, so event loops
+/// need no change.
 [[nodiscard]] std::shared_ptr<wire::tls_wrapper> make_wrapper(const wire::tls_setup& how, scheduler& clock);
 
 }  // namespace zkr::tls

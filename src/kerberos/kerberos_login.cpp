@@ -13,8 +13,8 @@
 #include "core/ascii.hpp"
 #include "kerberos/ticket_cache.hpp"
 
-// SASL GSSAPI (RFC 4752), as ZooKeeper's servers have it: a context with the server, then its offer of layers, of which it takes
-// none at all.
+// SASL GSSAPI (RFC 4752) as ZooKeeper's servers use it. The client establishes a security context with the server,
+// receives its offer of security layers, and chooses no layer.
 namespace zkr::kerberos {
 namespace {
 
@@ -23,7 +23,7 @@ using kind = wire::sasl_step::kind;
 
 gss_buffer_desc view(std::string_view text) { return {text.size(), const_cast<char*>(text.data())}; }
 
-/// What the library has made, and wants back.
+/// Owns a buffer that GSSAPI has allocated.
 struct buffer {
   gss_buffer_desc made = GSS_C_EMPTY_BUFFER;
   buffer() = default;
@@ -47,7 +47,7 @@ struct name {
   }
 };
 
-/// The library's words for what went wrong.
+/// Returns GSSAPI's message for an error.
 std::string words_for(OM_uint32 major, OM_uint32 minor) {
   std::string all;
   for (const auto& [code, type] : {std::pair(minor, GSS_C_MECH_CODE), std::pair(major, GSS_C_GSS_CODE)}) {
@@ -108,7 +108,7 @@ class kerberos_login final : public wire::sasl_login {
 
   step take(errc code, std::optional<std::string_view> token) override {
     if (code != errc::ok) return rejected("the server rejected the Kerberos authentication");
-    // Without a token it has nothing more to ask, or never had.
+    // A reply without a token means that the exchange has finished, or that the server never began one.
     if (!token) {
       if (stage_ == stage::chosen) return {kind::done, {}};
       return rejected("the server is not configured for SASL authentication, or has rejected the ticket");
@@ -142,7 +142,8 @@ class kerberos_login final : public wire::sasl_login {
             "Kerberos authentication to " + server_.text + " failed: " + words_for(major, minor)};
   }
 
-  /// Whose they are, and where they come from; nothing where the library's own choice is right.
+  /// Acquires the credentials for the configured principal or keytab. Without either, the library's defaults apply.
+  /// Returns a step only on failure.
   std::optional<step> find_tickets() {
     if (who_.keytab.empty() && who_.principal.empty()) return std::nullopt;
     OM_uint32 minor = 0;
@@ -185,7 +186,8 @@ class kerberos_login final : public wire::sasl_login {
     return {kind::send, next.text()};
   }
 
-  /// Its offer has a byte of flags first: 1 is no layer, the only one that ZooKeeper takes.
+  /// The first byte of the server's offer is a bit mask. Bit 0 means no security layer, the only choice that ZooKeeper
+  /// supports.
   step choose(std::string_view offer) {
     OM_uint32 minor = 0;
     auto wrapped = view(offer);

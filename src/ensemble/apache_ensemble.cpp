@@ -28,7 +28,7 @@ error no_links() {
                "partitions require ensemble_options::links to be ensemble_links::separate");
 }
 
-/// Ports of an address that were free a moment ago: Apache cannot be asked for port 0. Unset: there are none.
+/// Returns three ports of an address that were free a moment ago, or nullopt. Apache cannot be configured with port 0.
 std::optional<member_place> free_place(const std::string& address) {
   std::vector<int> sockets;
   std::vector<std::uint16_t> ports;

@@ -17,22 +17,22 @@
 
 namespace zkr::testing {
 
-/// Where a member is found by clients and by the others.
+/// The address and the ports at which clients and the other servers reach a server.
 struct member_place {
   std::string address;              ///< Numeric.
   std::uint16_t client_port = 0;    ///< Apache's usual one is 2181.
-  std::uint16_t quorum_port = 0;    ///< Where followers connect to the leader; 2888.
-  std::uint16_t election_port = 0;  ///< Where members vote; 3888.
-  std::string listen = {};          ///< Where it takes clients; empty: at its address alone.
+  std::uint16_t quorum_port = 0;    ///< The port on which the leader accepts followers, usually 2888.
+  std::uint16_t election_port = 0;  ///< The port for leader elections, usually 3888.
+  std::string listen = {};          ///< The address to listen on for clients. If it is empty, `address` is used.
 };
 
-/// The defaults fit the client's (docs/operating/ensemble.md).
+/// The settings of an ensemble. The defaults suit those of the client (docs/operating/ensemble.md).
 struct ensemble_plan {
   std::vector<member_place> members;
   std::chrono::milliseconds tick_time{1000};
   std::size_t init_limit = 20;
   std::size_t sync_limit = 3;
-  std::chrono::milliseconds longest_session{0};  ///< That clients may have; 0: 20 ticks.
+  std::chrono::milliseconds longest_session{0};  ///< maxSessionTimeout; 0 means 20 ticks.
   /// If these are not empty, the servers accept only TLS, from clients and from each other. Both are PEM files.
   std::filesystem::path key_store = {};
   std::filesystem::path trust_store = {};
@@ -45,12 +45,13 @@ inline constexpr std::chrono::milliseconds shortest_untuned_tick{200};
 /// Only the time after which a silent server is dropped shrinks with the tick.
 [[nodiscard]] ensemble_plan plan_for_tick(std::chrono::milliseconds tick);
 
-/// Makes the members' folders in `folder`: member-1/zoo.cfg, member-1/data/myid, member-1/data/initialize and so on.
+/// Creates the members' directories in `folder`: member-1/zoo.cfg, member-1/data/myid, member-1/data/initialize and so
+/// on.
 ///
-/// @par Errors  io_error: they cannot be written, or one is there already; nothing new is left there then.
+/// @par Errors  io_error: they cannot be written, or one exists already. No new member directory remains then.
 [[nodiscard]] result<void> write_ensemble(const std::filesystem::path& folder, const ensemble_plan& plan);
 
-/// A member in its folder, which holds zoo.cfg, data/, its output in `log`, and `pid` while it runs.
+/// A server of a local ensemble. Its directory holds zoo.cfg, data/, its output in `log`, and `pid` while it runs.
 class ensemble_member {
  public:
   /// @param folder   An absolute path that ends in the member's number.
@@ -75,11 +76,11 @@ class ensemble_member {
   [[nodiscard]] const std::filesystem::path& directory() const noexcept { return folder_; }
   [[nodiscard]] std::filesystem::path log() const { return folder_ / "log"; }
   [[nodiscard]] member_status status() const;
-  /// Whether it has a vote by its zoo.cfg: an observer has none.
+  /// Whether it is a voter according to the configuration. An observer is not.
   [[nodiscard]] bool votes() const noexcept { return votes_; }
-  /// How many members of the ensemble have one, those of other machines included.
+  /// The number of voters in the ensemble, including those on other hosts.
   [[nodiscard]] std::size_t voters() const noexcept { return voters_; }
-  /// Whether its folders hold transactions. An empty member that was started has an empty snapshot.
+  /// Whether its directories hold transactions. The empty snapshot of a server that was merely started does not count.
   [[nodiscard]] bool has_data() const;
   /// The voters whose directories are not on this host.
   [[nodiscard]] const std::vector<detail::published_server>& remote_voters() const noexcept { return remote_voters_; }
@@ -108,15 +109,16 @@ class ensemble_member {
   /// @par Errors  io_error.
   [[nodiscard]] result<void> restore() const;
 
-  /// Is started in a network namespace from now on, where it is reached at `address`.
+  /// Makes later starts use the network namespace `space`, in which the server has `address`.
   void move_into(std::string space, std::string address) {
     space_ = std::move(space);
     address_ = std::move(address);
   }
 
-  /// Its process; unset: it does not run.
+  /// Returns the server's PID, or nullopt if it is not running.
   [[nodiscard]] std::optional<pid_t> process() const;
-  /// Starts it in the background: it outlives this process. Where it runs, or somebody else starts it, nothing happens.
+  /// Starts the server in the background, so that it outlives this process. It does nothing if the server is running,
+  /// or if another process is starting it.
   [[nodiscard]] result<void> start(const apache_installation& with) const;
   /// Sends a signal, if it runs.
   void signal(int number) const;
@@ -136,18 +138,18 @@ class ensemble_member {
   member_config config_;
   bool tls_only_ = false;
   bool removed_ = false;
-  std::string space_;  ///< Empty: this process's.
+  std::string space_;  ///< The network namespace, or empty for that of this process.
   std::string address_ = "127.0.0.1";
   std::uint16_t port_ = 0;
   std::filesystem::path data_;      ///< dataDir
-  std::filesystem::path data_log_;  ///< dataLogDir; empty: the same.
+  std::filesystem::path data_log_;  ///< dataLogDir, or empty if the logs are in dataDir
   bool votes_ = true;
   std::size_t voters_ = 0;
   std::vector<detail::published_server> remote_voters_;
 };
 
-/// The members whose folders are in `folder`, in the order of their numbers; also those of this machine whose folders are
-/// gone, as the others tell of them.
+/// Returns the members whose directories are in `folder`, in the order of their numbers. It includes the members of
+/// this host whose directories are lost, as far as the other members' files describe them.
 ///
 /// @par Errors  those of `ensemble_member::from`; io_error if there is no member, or a zoo.cfg is unreadable.
 [[nodiscard]] result<std::vector<ensemble_member>> open_ensemble(const std::filesystem::path& folder);

@@ -12,10 +12,10 @@
 namespace zkr::testing {
 namespace {
 
-constexpr int networks = 512;  // of 256 addresses, in 198.18.0.0/15
+constexpr int networks = 512;  // each with 256 addresses, in 198.18.0.0/15
 constexpr std::size_t router = 253;
 
-/// Runs a script of sh up to its first failure. @return whether all of it went well.
+/// Runs a shell script, which stops at its first failure. Returns true if it has succeeded.
 bool run(std::string script) {
   std::array<char*, 4> words{const_cast<char*>("sh"), const_cast<char*>("-ec"), script.data(), nullptr};
   posix_spawn_file_actions_t files;
@@ -60,7 +60,7 @@ std::string ensemble_network::space(std::size_t member) const { return fmt::form
 
 std::string ensemble_network::set_up() const {
   const auto hub = name_ + "-hub";
-  // The routes are refused where another ensemble has the same network.
+  // Adding the routes fails if another ensemble uses the same subnet.
   std::string script = fmt::format(
       "ip netns add {0}\n"
       "ip link add {4} type veth peer name out netns {0}\n"
@@ -94,7 +94,7 @@ std::string ensemble_network::set_up() const {
 }
 
 result<ensemble_network> ensemble_network::make(std::size_t members) {
-  // Other processes' networks stand somewhere in the range: one that fails is given up for another.
+  // Other processes may use subnets of the same range, so a failed attempt is retried with another subnet.
   for (int tries = 0; tries < 8; ++tries) {
     const auto name = unused_name();
     ensemble_network made(name, static_cast<int>(std::hash<std::string>{}(name) % networks), members);

@@ -73,7 +73,7 @@ class four_letter_query {
   const time_point until_;
   std::vector<four_letter_reply> replies_;
   std::size_t address_ = 0;  ///< The address being tried. It is kept once it has accepted a connection.
-  /// The most telling failure of the addresses that were tried.
+  /// The most informative failure of the addresses that were tried.
   wire::ending connect_failure_{wire::end_cause::no_route, {}};
   std::shared_ptr<polled_stream> socket_;
   std::shared_ptr<wire::stream> stream_;  ///< `socket_`, or TLS on top of it.

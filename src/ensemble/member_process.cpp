@@ -57,7 +57,7 @@ class folder_lock {
   detail::descriptor fd_;
 };
 
-/// Tells a directory from a copy of it, and survives a rename.
+/// Returns the inode, which distinguishes a directory from its copy, and survives a rename.
 ino_t inode_of(const fs::path& folder) {
   struct stat found {};
   return ::stat(folder.c_str(), &found) == 0 ? found.st_ino : 0;
@@ -148,7 +148,7 @@ result<void> ensemble_member::start(const apache_installation& with) const {
   if (!started) return started.error();
   const pid_t pid = *started;
   const auto facts = detail::read_process(pid);
-  // Whole or not at all: others may be reading it.
+  // The file is replaced atomically, because other processes may be reading it.
   const detail::atomic_file_options options{.suffix = ".new", .owner_only = false, .sync = detail::file_sync::none};
   if (facts) {
     const auto failure = detail::replace_file(

@@ -130,7 +130,7 @@ quorum_status judge(const std::vector<member_status>& members) noexcept {
     if (votes && serves) ++all.serving_voters;
     if (!leads) continue;
     ++all.leaders;
-    // Of two, the one of the later epoch is the ensemble's.
+    // If two servers claim to lead, the one with the later epoch is the real leader.
     if (!all.leader || members[i].zxid > members[*all.leader].zxid) all.leader = i;
   }
   return all;

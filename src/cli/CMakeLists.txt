@@ -1,4 +1,4 @@
-# All of the tool but its main(), for test/cli.
+# The whole tool except main(), so that test/cli can link it.
 add_library(zkr_cli STATIC)
 set_target_properties(zkr_cli PROPERTIES CXX_EXTENSIONS OFF)
 zkr_private_includes(zkr_cli)
@@ -6,7 +6,7 @@ target_link_libraries(
   zkr_cli
   PUBLIC zkrecipes fmt::fmt-header-only
   PRIVATE zkrecipes_server CLI11::CLI11 nlohmann_json::nlohmann_json ${CMAKE_DL_LIBS})
-# From the tool's folder to that of its module, as installed.
+# The relative path from the installed tool's directory to that of its modules.
 cmake_path(RELATIVE_PATH CMAKE_INSTALL_FULL_LIBDIR BASE_DIRECTORY "${CMAKE_INSTALL_FULL_BINDIR}" OUTPUT_VARIABLE to_libraries)
 set_source_files_properties(common/module.cpp PROPERTIES COMPILE_DEFINITIONS "ZKRECIPES_MODULE_FOLDER=\"${to_libraries}/zkrecipes\"")
 
@@ -208,7 +208,7 @@ target_sources(
     data/data_text.cpp)
 zkr_unity_group(zkr_cli znodes JOINS servers)
 
-# Half of the time that a command's file takes to compile goes to the parser's headers: few large pieces, then.
+# The parser's headers take half of the compile time of a command's file, so use a few large unity batches.
 set_target_properties(zkr_cli PROPERTIES UNITY_BUILD_BATCH_SIZE 45)
 # Commands leave most of their work to the libraries; with less optimisation they compile in two thirds of the time.
 if(ZKRECIPES_SANITIZE)
@@ -220,10 +220,10 @@ endif()
 add_executable(zkr)
 set_target_properties(zkr PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}" CXX_EXTENSIONS OFF)
 zkr_private_includes(zkr)
-# The libraries first: of a template that they and the commands use, the linker keeps the copy that it meets first.
+# The libraries come first. If they and the commands instantiate the same template, the linker keeps the first copy.
 target_link_libraries(zkr PRIVATE zkrecipes_core zkrecipes_server zkrecipes zkr_cli)
-# Scripts call it again and again, and half of such a call was the loading of libraries. zkr_http.so loads a libstdc++ of its
-# own: no exception may cross from one into the other.
+# Scripts call the tool often, and loading shared libraries would take half of each call. zkr_http.so loads its own
+# libstdc++, so no exception may cross between the module and the tool.
 if(NOT ZKRECIPES_SANITIZE)
   # Some systems have no static C++ library, and with libc++ these options may leave out libc++abi.
   include(CheckCXXSourceCompiles)
@@ -245,7 +245,7 @@ if(TARGET zkrecipes_companion)
   add_dependencies(zkr zkrecipes_companion)
 endif()
 
-# The HTTP ports of `zkr server` and `zkr elect`, loaded when they are asked for.
+# The HTTP ports of `zkr server` and `zkr elect`, loaded on demand.
 if(microhttpd_FOUND)
   add_library(zkr_http MODULE)
   set_target_properties(zkr_http PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}" CXX_EXTENSIONS OFF)
@@ -257,7 +257,7 @@ if(microhttpd_FOUND)
   add_dependencies(zkr zkr_http)
 endif()
 
-# TLS, likewise.
+# TLS is loaded on demand too.
 if(TARGET zkrecipes_tls)
   add_library(zkr_tls MODULE)
   set_target_properties(zkr_tls PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}" CXX_EXTENSIONS OFF)
@@ -268,7 +268,7 @@ if(TARGET zkrecipes_tls)
   add_dependencies(zkr zkr_tls)
 endif()
 
-# And Kerberos.
+# Kerberos is loaded on demand too.
 if(TARGET zkrecipes_kerberos)
   add_library(zkr_kerberos MODULE)
   set_target_properties(zkr_kerberos PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}" CXX_EXTENSIONS

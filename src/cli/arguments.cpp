@@ -84,7 +84,8 @@ void restore_literal_values(CLI::App& app) {
   for (CLI::App* command : app.get_subcommands({})) restore_literal_values(*command);
 }
 
-/// Whether the user has chosen this command to read a whole subtree, and does not just look at the result on a terminal.
+/// Whether this command reads a whole subtree and its result may be used by another program, not just shown on a
+/// terminal.
 bool passes_subtree_on(const CLI::App& command) {
   constexpr std::array tree_readers{"data log", "doctor", "overview", "tree"};
   const auto has = [&command](const char* name) {

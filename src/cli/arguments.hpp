@@ -42,7 +42,7 @@ void reject_empty_values(CLI::App& app);
 /// Returns the innermost command that `app` has parsed, or `app` itself.
 [[nodiscard]] const CLI::App& chosen_command(const CLI::App& app);
 
-/// Returns the arguments for which `app` has found no use, as they were typed.
+/// Returns the arguments that `app` did not recognize, as they were typed.
 [[nodiscard]] std::vector<std::string> unexpected_arguments(const CLI::App& app);
 
 struct unknown_word {

@@ -87,7 +87,8 @@ class defaults_reader final : public CLI::ConfigINI {
     return in_order;
   }
 
-  /// Whether the `zkr watch` that runs us has seen the same ZKR_CONFIG, and has put its own servers into ZKR_SERVERS.
+  /// Whether this process runs under a `zkr watch` that read the same ZKR_CONFIG and put its own servers into
+  /// ZKR_SERVERS.
   [[nodiscard]] bool inherits_servers() const {
     const auto& given = app_.parse_order();
     const char* const outer = std::getenv("ZKR_OUTER_CONFIG");
@@ -95,7 +96,8 @@ class defaults_reader final : public CLI::ConfigINI {
            std::find(given.begin(), given.end(), app_.get_config_ptr()) == given.end();
   }
 
-  /// Whether a line only repeats that a flag is off. If the flag has a variable, the line overrides that.
+  /// Whether a line only turns off a flag that is off anyway. This is not so for a flag with an environment variable,
+  /// because the line overrides the variable.
   static bool is_switched_off(const CLI::Option& option, const std::vector<std::string>& values) {
     constexpr std::array<std::string_view, 4> off{"false", "off", "no", "0"};
     return option.get_items_expected_max() == 0 && option.get_envname().empty() &&
@@ -104,7 +106,8 @@ class defaults_reader final : public CLI::ConfigINI {
 
   /// Whether a typed option excludes this default. Only typed options have values while the parser reads the file.
   static bool is_overridden(const CLI::Option& option) {
-    // Without one of these, the command would write what the file forbids, or use another recipe than its peers.
+    // These defaults are never overridden. Without one of them, the command would make a write that the file forbids,
+    // or use a different recipe than its peers.
     constexpr std::array binding{"claim",   "dry-run", "observe", "own-pattern",
                                  "permits", "service", "shared",  "version"};
     return std::ranges::none_of(binding, [&option](const char* name) { return option.check_lname(name); }) &&
@@ -162,7 +165,7 @@ class defaults_reader final : public CLI::ConfigINI {
       return option;
     }
     const std::string advice = suggest_key(command, entry.key);
-    // The file may be one with a password, given in the wrong place.
+    // The user may have passed a password file by mistake, so the message does not quote the key.
     if (&command == &app_ && !entry.value && advice.empty()) {
       return error_in_line(entry.line, "unknown key; write KEY = VALUE, where KEY is the name of a global option");
     }

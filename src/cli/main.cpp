@@ -11,7 +11,8 @@
 #include "cli/tool.hpp"
 
 int main(int argc, char** argv) {
-  // A standard stream that is closed (`>&-`) would be whatever is opened next. This is one that cannot be written to.
+  // If a standard stream is closed (`>&-`), the next file that is opened would take its descriptor. Fill such
+  // descriptors with a read-only /dev/null, so that writes to them still fail.
   for (int next = 0; next >= 0 && next <= STDERR_FILENO;) {
     next = ::open("/dev/null", O_RDONLY);  // NOLINT: takes no mode, for it creates nothing
     if (next == STDIN_FILENO) zkr::cli::note_closed_stdin();

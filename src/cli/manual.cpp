@@ -61,9 +61,9 @@ std::string options_with_values(const std::vector<known_command>& commands) {
 
 // ---- shells ---------------------------------------------------------------------------------------------------------
 
-// Each has a table: behind a command's name and a '-' stands what may follow it; behind '-' alone the tool's options, behind '+' its
-// commands; behind 'COMMAND OPTION=' the values of that option.
-// Paths of nodes come from the server that the command itself would ask; it has a second to answer.
+// The scripts for bash and zsh contain a table. The key 'COMMAND-' maps to the words that may follow that command, '-'
+// to the global options, '+' to the tool's commands, and 'COMMAND OPTION=' to the values of that option.
+// Znode paths come from the server that the command itself would use, with a timeout of one second.
 
 constexpr const char* for_bash = R"bash(# bash completion for zkr
 _zkr() {
@@ -167,7 +167,7 @@ if [[ $funcstack[1] == _zkr ]]; then _zkr "$@"; else compdef _zkr zkr; fi
 
 enum class with_meaning { no, yes };
 
-/// The table, a line each entry.
+/// Returns the completion table, with one entry per line.
 std::string table_of(const std::vector<known_command>& commands, with_meaning how) {
   const auto line = [how](const std::string& key, const std::string& offered) {
     return how == with_meaning::yes ? fmt::format("    '{}' '{}'\n", key, offered)
@@ -251,7 +251,7 @@ complete -c zkr -n 'string match -q "/*" -- (commandline -ct)' -a '(__zkr_nodes)
 
 std::string roff(std::string_view text) {
   std::string safe;
-  bool first = true;  // of a line
+  bool first = true;  // at the start of a line
   for (const char c : text) {
     if (first && (c == '.' || c == '\'')) safe += "\\&";
     if (c == '\\') {

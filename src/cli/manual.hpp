@@ -7,10 +7,10 @@ namespace CLI {  // NOLINT(readability-identifier-naming): CLI11's own
 class App;
 }
 
-// What the command line can say, for shells and for man(1): all from the declarations that --help shows.
+// Generates shell completions and man pages from the same declarations as --help.
 namespace zkr::cli {
 
-/// A word that may stand behind a command.
+/// An option or a subcommand that may follow a command.
 struct known_word {
   std::string text;
   std::string meaning;
@@ -19,7 +19,7 @@ struct known_word {
   std::string values{};  ///< What to offer as the value of an option, separated by spaces.
 };
 
-/// A command, by the words that lead to it ("config get"; "" for the tool itself), and what may follow.
+/// A command and the words that may follow it. Its name is a path such as "config get", or "" for the tool itself.
 struct known_command {
   std::string name;
   std::vector<known_word> words;
@@ -27,9 +27,10 @@ struct known_command {
 
 [[nodiscard]] std::vector<known_command> all_commands(const CLI::App& app);
 
-/// Completion for a shell: bash, zsh or fish.
+/// Returns the completion script for bash, zsh or fish.
 [[nodiscard]] std::string completion_for(const std::string& shell, const std::vector<known_command>& commands);
-/// The page of a command as roff; "": of the tool. Empty: there is no such command.
+/// Returns the man page of `command` as roff, or that of the tool if `command` is "". The result is empty if there is
+/// no such command.
 [[nodiscard]] std::string manual_page(const CLI::App& app, const std::string& command, const std::string& version);
 
 }  // namespace zkr::cli

@@ -58,8 +58,8 @@ void add_common_options(CLI::App& app, connection_settings& with) {
   add_identity_options(app, with);
 }
 
-/// Lets global options follow a command while it exists. Keep it only for parsing, because CLI11 2.6.2 also lists the
-/// global options as those of every command during that time.
+/// Lets global options follow a command for the lifetime of this object. Keep the object only during parsing, because
+/// CLI11 2.6.2 meanwhile also lists the global options as options of every command.
 class fallthrough_scope {
  public:
   explicit fallthrough_scope(CLI::App& app) : app_(app) { set(app_, true); }
@@ -142,17 +142,19 @@ int run_tool(int argc, char** argv) {
   add_defaults_file(app, problem_with_defaults);
   const std::size_t index = command_index(app, arguments);
   const bool has_command = index < arguments.size();
-  // Commands are declared only until the chosen one is among them. Declaring all took a fifth of a server's start.
+  // Commands are declared only until the chosen one is among them. Declaring all of them takes a fifth of a server's
+  // startup time.
   const bool needs_all = !has_command || may_read_defaults(arguments);
   for (auto* declare : command_adders()) {
     declare(app, line);
     if (!needs_all && find_command(app, arguments[index]) != nullptr) break;
   }
-  app.footer(footer);  // now: commands inherit it
+  app.footer(footer);  // Set only now, because commands would inherit it.
   for (auto* command : app.get_subcommands({})) {
     const auto own = command->get_footer();
     command->footer(own + (own.empty() ? "" : "\n\n") + "For the global options, such as --servers, see zkr --help.");
-    // CLI11 2.1 reads the variables of all commands without this callback, and they would overwrite the chosen one's options.
+    // Without this callback, CLI11 2.1 reads the environment variables of every command, which would overwrite the
+    // options of the chosen command.
     if (has_command && command->get_name() != arguments[index]) command->parse_complete_callback([] {});
   }
 
@@ -169,7 +171,7 @@ int run_tool(int argc, char** argv) {
   accept_trailing_slashes(app);
   reject_empty_values(app);
   keep_values_literal(app, arguments, index);
-  std::reverse(arguments.begin(), arguments.end());  // as the parser wants them
+  std::reverse(arguments.begin(), arguments.end());  // CLI11 expects them in reverse order.
   try {
     const fallthrough_scope parsing(app);
     app.parse(arguments);

@@ -2,7 +2,7 @@
 
 namespace zkr::cli {
 
-/// All of the program `zkr`. @return its exit status.
+/// Runs the program `zkr`. @return its exit status.
 int run_tool(int argc, char** argv);
 
 }  // namespace zkr::cli

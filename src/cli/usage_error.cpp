@@ -31,8 +31,8 @@ bool asks_for_help(const std::string& word) {
   return word.starts_with('-') && word.find('h') != std::string::npos;
 }
 
-/// In `zkr register /r df -h` and `zkr watch /w --exec df -h`, the parser has a use for `df`, although -h belongs to
-/// it.
+/// In `zkr register /r df -h` and `zkr watch /w --exec df -h`, the parser accepts `df` as a value and takes -h as a
+/// request for help, although -h is an option of `df`.
 std::optional<int> reject_help_after_program(const CLI::App& app, const std::vector<std::string>& typed) {
   const CLI::App& chosen = chosen_command(app);
   const auto help = std::ranges::find_if(typed, asks_for_help);

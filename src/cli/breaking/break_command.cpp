@@ -75,7 +75,8 @@ std::optional<contender_status> find_holder(const lock_status& found, const brea
   return std::nullopt;
 }
 
-/// One acquisition of several permits watches over its newest znode only. Returns that znode if `holder` may be another one.
+/// An acquisition of several permits checks only its newest znode for a break. Returns that znode if `holder` may be an
+/// older znode of the same acquisition.
 std::optional<std::string> newer_permit(const lock_status& found, const contender_status& holder) {
   std::optional<std::string> newest;
   for (const auto& one : found.contenders) {
@@ -88,7 +89,8 @@ std::optional<std::string> newer_permit(const lock_status& found, const contende
   return newest;
 }
 
-/// For an ephemeral znode at a fixed path whose renewals cannot be made to fail: takes its place until the lease is over.
+/// Replaces an ephemeral znode at a fixed path with our own until `lease` has passed. This is for a holder whose lease
+/// renewals cannot be made to fail.
 int occupy(client& with, const contender_status& holder, duration lease, signal_source& signals) {
   const auto path = printable(holder.path);
   if (with.session().timeout < lease) {
@@ -108,7 +110,8 @@ int occupy(client& with, const contender_status& holder, duration lease, signal_
   print_message("{} is taken from {}; it becomes free in {}", path, holder_name(holder.path, holder.node),
                 format_duration(lease));
   while (boot_clock::now() < until) {
-    if (is_interrupted(signals, until - boot_clock::now())) std::_Exit(final_status(exit_status::failure));  // likewise
+    // The session must outlast the lease here too.
+    if (is_interrupted(signals, until - boot_clock::now())) std::_Exit(final_status(exit_status::failure));
   }
   return exit_status::ok;
 }

@@ -11,7 +11,7 @@
 // What `zkr break` and `zkr rm -r` share to run the procedure of kit/lock_break.hpp.
 namespace zkr::cli {
 
-/// Each server cuts this session timeout to the longest that it allows.
+/// Each server lowers this session timeout to its maximum.
 inline constexpr duration longest_session_request = std::chrono::hours(24);
 
 /// Finds out the longest session timeout that any of the servers allows, with a session on each.
@@ -29,7 +29,7 @@ class session_limit {
 /// Waits for a signal, but no longer than `limit`.
 [[nodiscard]] bool is_interrupted(signal_source& signals, duration limit);
 
-/// While the returned thread lives, a signal requests `stop`.
+/// Returns a thread that requests `stop` when a signal arrives.
 [[nodiscard]] std::jthread stop_on_signal(signal_source& signals, std::stop_source& stop);
 
 /// Runs the breaks at the same time, and returns their results in order. It fills in `longest_session` and `stop`. After a

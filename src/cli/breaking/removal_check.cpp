@@ -58,7 +58,7 @@ void delete_permission_check::add_parent(std::string path) {
 }
 
 void delete_permission_check::read_acls() {
-  detail::batch requests;  // They share their system calls.
+  detail::batch requests;  // Sends the requests with fewer system calls.
   for (auto& path : unread_) read_acl(std::move(path));
   unread_.clear();
 }

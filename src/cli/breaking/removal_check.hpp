@@ -15,7 +15,7 @@ namespace zkr::cli {
 [[nodiscard]] result<void> check_hidden_children(operations on, std::optional<duration> timeout,
                                                  const scanned_tree& tree);
 
-/// Repeats the check of the permission to delete, once the owners that could be asked have left.
+/// Repeats the check of the DELETE permission after the holders have given up their znodes.
 /// @param was_checked  `tree` has passed a delete_permission_check, so only the znodes that it skipped are left.
 /// @par Errors  Those of delete_permission_check::finish().
 [[nodiscard]] result<void> check_before_deleting(const operations& on, std::optional<duration> timeout,

@@ -27,9 +27,11 @@ using recipes::partitions::group_paths;
 
 /// The data of the znodes with which the command holds a lock.
 constexpr const char* remover_id = "zkr rm";
-/// A waiter whose predecessor was first takes the lock without listing the queue again. No waiter behind two blockers does.
+/// If a waiter's predecessor was first in the queue, the waiter takes the lock without listing the queue again. With
+/// two blockers ahead of it, a waiter always lists the queue again.
 constexpr std::ptrdiff_t blockers_per_queue = 2;
-/// After this many leaders of a claim election have been followed by another candidate, the next one is replaced.
+/// The number of successive leaders of a claim election that are asked to step down. The next leader's znode is
+/// replaced.
 constexpr int most_leaders_asked = 2;
 
 /// zkrecipes and Curator give every contender such a name.
@@ -45,7 +47,7 @@ bool has_lock_marker(std::string_view path) {
          has_marker(path, recipes::reader_marker);
 }
 
-/// Returns the marker of a contender that all contenders of the same kind as `other` wait for.
+/// Returns the name pattern of a contender that every contender of the same kind as `other` would wait for.
 std::string_view exclusive_marker_beside(std::string_view other) {
   if (has_election_marker(other)) return recipes::latch_marker;
   if (is_kazoos(other) && !has_lock_marker(other)) return recipes::kazoos_lock_marker;
@@ -58,7 +60,7 @@ bool counts_in_queue(std::string_view path, std::string_view kind) {
   return kind == recipes::latch_marker ? !has_lock_marker(path) : !has_election_marker(path);
 }
 
-/// Whether an own pattern makes the election and the lock of a directory wait for each other.
+/// Whether an own pattern (see with_own_patterns) makes the election and the lock in one directory wait for each other.
 bool form_one_queue(const std::vector<std::string>& names) {
   for (const auto& pattern : with_own_patterns({}, names)) {
     auto matching = names;
@@ -70,7 +72,7 @@ bool form_one_queue(const std::vector<std::string>& names) {
   return false;
 }
 
-/// Blockers copy the first own pattern in their queue, so that the other client waits for them too.
+/// Blockers copy the first own pattern in their queue, so that the client that uses this pattern waits for them too.
 std::string blocker_marker(const std::vector<std::string>& queue, std::string_view kind) {
   for (const auto& one : queue) {
     for (const auto marker : {recipes::mutex_marker, recipes::latch_marker}) {
@@ -164,7 +166,7 @@ void takeover::take_queues(const std::string& directory, const std::set<std::str
   if (!children && children.error().code() == errc::no_auth)
     return refuse(errc::no_auth, directory, "a client",
                   "its contenders could not be listed: " + printable(children.error().message()));
-  // Without a listing, nothing says that the contenders may be deleted.
+  // If the listing failed, the contenders must not be deleted in this round.
   has_acted_ = has_acted_ || (!children && children.error().code() != errc::no_node);
   if (!children) return;
   pauses_[directory] = recipes::pause_in(children->names);
@@ -197,7 +199,8 @@ void takeover::take_queue(const std::string& directory, std::string_view kind, c
     take_contender(directory, {.path = root}, std::move(ahead), holders);
     return;
   }
-  // The first in a semaphore's queue is asked too, because it looks like the holder of a mutex. It goes on to a permit.
+  // The first contender in a semaphore's queue is asked too, because it looks like the holder of a mutex. It then takes
+  // a permit.
   for (std::size_t i = 0; i < holders; ++i) {
     // The reservation has expired, or is newer than the scan, or this command runs in one of its steps.
     if (recipes::is_reservation(ahead[i])) {
@@ -234,7 +237,7 @@ void takeover::take_contender(const std::string& directory, detail::break_reques
   }
 }
 
-/// Queues up, so that no contender that comes later gets the lock.
+/// Adds blockers to the queue, so that no later contender gets the lock.
 errc takeover::add_blockers(const std::string& directory, std::string_view marker,
                             const std::vector<std::string>& queue) {
   // Blockers that this client may not delete would keep it from deleting the tree.
@@ -242,7 +245,7 @@ errc takeover::add_blockers(const std::string& directory, std::string_view marke
   transaction writes;
   writes.create(trial).remove(trial);
   for (const auto& one : queue) {
-    if (is_blocker(one)) writes.remove(one);  // another client has deleted its partner
+    if (is_blocker(one)) writes.remove(one);  // Another client has deleted the other blocker.
   }
   for (std::ptrdiff_t i = 0; i < blockers_per_queue; ++i) {
     writes.create(join_path(directory, blocker_prefix_ + std::string(marker)), remover_id,
@@ -319,12 +322,12 @@ void takeover::take_claims(const scanned_tree& tree) {
       has_replaced = replace_claim(claim, epoch) || has_replaced;
       continue;
     }
-    // The followers read before they claim, so this znode comes first unless they are closer to the servers.
+    // The followers read before they claim, so this create wins the race unless they are closer to the servers.
     auto occupy = [on = on_, path = claim, over = over_.get_token()](const watch_event& event) mutable {
       if (event.type != watch_event_type::removed || over.stop_requested()) return;
       on.async_create(path, remover_id, create_options{.mode = create_mode::ephemeral}, {});
     };
-    // New data does not use up a child watch.
+    // Unlike a data watch, a child watch is not triggered by a change of the data.
     (void)in_time(on_.children(claim, read_options{.watch = std::move(occupy)}));
     ask(claim, {.path = claim, .epoch_path = epoch, .czxid = tree.ephemerals.at(claim).czxid});
   }
@@ -364,7 +367,7 @@ bool takeover::replace_claim(const std::string& claim, const std::string& epoch_
   const auto epoch = occupant_->get(epoch_path);
   if (!epoch) return not_replaced(epoch.error());
   transaction writes;
-  recipes::set_at(writes, epoch_path, epoch->data, epoch->stat.version);  // fails the leader's renewals
+  recipes::set_at(writes, epoch_path, epoch->data, epoch->stat.version);  // makes the leader's lease renewals fail
   writes.remove(claim).create(claim, remover_id, create_options{.mode = create_mode::ephemeral});
   const auto replaced = occupant_->commit(std::move(writes));
   if (!replaced && replaced.error().outcome() != outcome::unknown) return not_replaced(replaced.error());
@@ -407,8 +410,8 @@ void takeover::take_partitions(const scanned_tree& tree) {
   }
 }
 
-/// A member without a plan releases its partitions and can claim none. No planner writes new plans, because this client holds
-/// their election by now.
+/// A member without a plan releases its partitions and can claim none. No planner writes new plans, because this client
+/// holds the planners' election by now.
 void takeover::empty_group(const std::string& group) {
   const auto plans = in_time(on_.children(join_path(group, group_paths::plan)));
   std::optional<error> denied;
@@ -444,7 +447,7 @@ void takeover::empty_group(const std::string& group) {
   }
 }
 
-// ---- asking ---------------------------------------------------------------------------------------------------------
+// ---- asking holders to release --------------------------------------------------------------------------------------
 
 bool takeover::can_ask(const std::string& lock, const std::string& holder) {
   if (failure_ || given_up_.contains(lock)) return false;

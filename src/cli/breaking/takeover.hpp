@@ -14,7 +14,8 @@
 
 namespace zkr::cli {
 
-/// What `zkr rm -r` has to know of a tree. Unlike the result of list_tree(), it is cheap enough to precede every deletion.
+/// The result of scanning a tree for `zkr rm -r`. Unlike list_tree(), the scan is cheap enough to precede every
+/// deletion.
 struct scanned_tree {
   struct znode {
     std::string path;
@@ -103,17 +104,17 @@ class takeover {
   std::optional<client> occupant_;            // owns the znodes that have replaced claims
   std::map<std::string, int> leaders_asked_;  // by the path of the claim
 
-  // A lock is named by the directory of its holders, by the znode of its claim, or by its group.
+  // A lock is identified by a path: the directory of its holders, the znode of its claim, or its partition group.
   std::set<std::string, std::less<>> given_up_;  // the locks that are deleted without being taken
   std::set<std::string, std::less<>> groups_;    // the partition groups that have been found
   std::vector<detail::break_request> requests_;
-  std::vector<std::string> locks_;  // of `requests_`
+  std::vector<std::string> locks_;  // the lock of each entry in `requests_`
   /// The contenders before the blockers of a queue, and how many of them are holders.
   std::vector<std::pair<std::vector<std::string>, std::size_t>> blocked_queues_;
-  std::set<std::pair<std::string, std::string>> open_locks_;            // with the marker of the queue
+  std::set<std::pair<std::string, std::string>> open_locks_;            // each lock with the name pattern of its queue
   std::map<std::string, std::optional<recipes::pause_record>> pauses_;  // of each directory, as last listed
   std::optional<error> failure_;
-  bool is_tree_small_ = false;  // One transaction can delete it.
+  bool is_tree_small_ = false;  // One transaction can delete the whole tree.
   bool has_acted_ = false;
   bool has_warned_of_others_ = false;
 };

@@ -77,7 +77,7 @@ result<bool> delete_scanned(znode_deleter& deleter, const scanned_tree& tree, st
   for (auto one = tree.znodes.rbegin(); one != tree.znodes.rend(); ++one) {
     (at_once || in_use.contains(one->path) ? last : bulk).emplace_back(one->path);
   }
-  // If these need several transactions, no waiter may outlast the znodes that hold it back.
+  // If this takes several transactions, delete the waiters before the blockers that hold them back.
   std::stable_partition(last.begin(), last.end(), [&](std::string_view path) {
     const auto found = tree.ephemerals.find(path);
     return found != tree.ephemerals.end() && found->second.ephemeral_owner != own_session;
@@ -100,18 +100,18 @@ result<void> tree_removal::remove(const std::string& root) {
   is_count_exact_ = true;
   if (root == "/zookeeper") {
     const auto hosts = detail::read_hosts(make_client_options(settings_));
-    if (!hosts || hosts->chroot.empty()) return remove_tree(with_, root);  // which rejects this path
+    if (!hosts || hosts->chroot.empty()) return remove_tree(with_, root);  // remove_tree() rejects this path
   }
   auto removed = remove_in_rounds(root);
   if (removed) return removed;
   const auto& why = removed.error();
-  is_server_silent_ = why.code() == errc::timed_out && why.operation() != "break";  // which is about a holder
+  is_server_silent_ = why.code() == errc::timed_out && why.operation() != "break";  // a break times out on a holder
   error own(why.code(), "remove_tree", why.path().empty() ? root : why.path(), why.detail());
   if (why.sent()) own.set_sent(why.outcome());
   return own;
 }
 
-/// A round deletes only what its scan has seen, so it never hits a holder that has come since.
+/// A round deletes only the znodes that its scan has seen, so it never deletes a holder that arrived later.
 result<void> tree_removal::remove_in_rounds(const std::string& root) {
   const auto on = with_.pinned();  // the znodes with which the command holds a lock end with this session
   // The first breaks and deletions take as long as the holders and the tree's size require. Later ones count towards --timeout.
@@ -136,13 +136,14 @@ result<void> tree_removal::remove_in_rounds(const std::string& root) {
       if (!has_acted) locks->warn_of_others(*tree);
     }
     if (!has_acted) {
-      // A contender that comes after the scan makes the deletion fail. If this client may not hold that lock, the command can
-      // then only give up, so the tree should still be whole. Later deletions go piece by piece, which gains on a writer.
+      // A contender that comes after the scan makes the deletion fail. If this client may not hold that lock, the
+      // command can then only give up, so the tree should still be whole. Later deletions go piece by piece, so that
+      // they make progress against a concurrent writer.
       using grouping = znode_deleter::grouping;
       const bool is_open = locks && locks->has_open_locks();
       const bool at_once = is_open ? tree->fits_one_transaction(grouping::together)
                                    : deletions < untimed_deletions && tree->fits_one_transaction(grouping::any);
-      if (!at_once && removed_ == 0) {  // A single transaction is its own check.
+      if (!at_once && removed_ == 0) {  // A single transaction is atomic, so it needs no check in advance.
         if (auto checked = check_before_deleting(on, settings_.timeout, *tree, round == 0); !checked) return checked;
       }
       auto deleted = delete_expired(on, *expired, *tree);

@@ -20,13 +20,13 @@ class tree_removal {
   tree_removal(const connection_settings& settings, client& with, bool is_break = false)
       : settings_(settings), with_(with), is_break_(is_break) {}
 
-  /// Fails if the session ends, if a holder does not respond, or if other clients keep refilling the tree for --timeout.
-  /// It reports on standard error what it asks of holders.
+  /// Fails if the session ends, if a holder does not respond, or if other clients keep refilling the tree for
+  /// --timeout. It reports each request to a holder on standard error.
   [[nodiscard]] result<void> remove(const std::string& root);
   [[nodiscard]] bool was_interrupted();
   /// Whether remove() has failed because the server did not respond in time.
   [[nodiscard]] bool is_server_silent() const noexcept { return is_server_silent_; }
-  /// Says what the last call of remove() has deleted, as in "deleted 3 znodes". It is empty if that is nothing.
+  /// Returns a summary of the last call of remove(), such as "deleted 3 znodes". It is empty if nothing was deleted.
   [[nodiscard]] std::string done() const;
 
  private:
@@ -34,7 +34,8 @@ class tree_removal {
   /// Deletes the expired reservations, and takes them out of `tree`. @return False if one may be left.
   [[nodiscard]] result<bool> delete_expired(operations on, const znode_versions& expired, scanned_tree& tree);
   [[nodiscard]] result<bool> delete_tree(const operations& on, const scanned_tree& tree, bool at_once);
-  /// From the first call on, a signal no longer kills the process, so that it can undo what it has done to a lock.
+  /// Returns the signal source. After the first call, a signal no longer kills the process, so the command can undo its
+  /// changes to a lock.
   signal_source& signals();
 
   const connection_settings& settings_;

@@ -34,7 +34,7 @@ class tree_walker {
   static constexpr std::size_t most_request_bytes = 32'768;
 
   void list_from(std::vector<std::string>& paths) {
-    detail::batch requests;  // They share their system calls.
+    detail::batch requests;  // Sends the requests with fewer system calls.
     for (; !paths.empty() && !window_.is_full(); paths.pop_back()) {
       auto take = [this, path = paths.back()](result<child_list> found) {
         if (!found) return take_error(path, found.error());

@@ -10,15 +10,18 @@
 namespace zkr::cli {
 
 struct tree_visitor {
-  /// Takes each znode, parents before their children. It has its data only if the walk happened to read that. `unread` is
-  /// null, or the reason why its children could not be listed. Its stat is then all zero if the server hides it.
+  /// Is called for each znode, parents before their children. `one` has its data only if the walk happened to read it.
+  /// `unread` is null, or the reason why the children could not be listed. In that case the stat is all zero if the
+  /// server hides it.
   std::function<void(tree_node& one, const error* unread)> visit;
   /// May remove the names of children that are not to be visited.
   std::function<void(const std::string& path, std::vector<std::string>& names)> descend = {};
-  /// A request costs a server far more than a little data does, and only reads of data can share one. So the walk reads
-  /// znodes in batches while their average size is at most this, and otherwise lists each.
+  /// A request costs a server far more than a little data does, and only reads of data can be combined in one request.
+  /// So the walk reads znodes in batches while their average size is at most this. Otherwise it lists each znode's
+  /// children.
   std::size_t small_bytes = 128;
-  /// A znode with children takes a second round trip after its read, so the walk lists up to this many znodes instead.
+  /// A znode with children needs a second round trip after its data is read. So if at most this many znodes are due,
+  /// the walk lists their children directly.
   std::size_t most_listed = 200;
   bool skips_oversized = false;  ///< A reply that is too large counts as unread, as a denied one does.
 };

@@ -8,7 +8,7 @@
 
 namespace zkr::cli {
 
-/// Deletes znodes whatever their data is, many in one transaction. It is not an error if one is already gone.
+/// Deletes znodes unconditionally, many in one transaction. It is not an error if a znode is already gone.
 class znode_deleter {
  public:
   enum class grouping {
@@ -30,7 +30,7 @@ class znode_deleter {
 
   std::size_t removed = 0;
   std::size_t unknown = 0;  ///< The number of znodes whose deletion has an unknown outcome.
-  std::string first_left;   ///< A znode that has children that stay, or "".
+  std::string first_left;   ///< A znode that could not be deleted because it still has children, or "".
 
  private:
   void delete_singly(std::span<const std::string_view> paths, bool may_be_deleted);

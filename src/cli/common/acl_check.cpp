@@ -105,10 +105,11 @@ void warn_of_open_znodes(operations& client, const acl_list& acl, const std::vec
   }
 }
 
-/// What new znodes can take over from the nearest existing znode above them.
+/// The ACL that new znodes can inherit from their nearest existing ancestor.
 struct inheritance {
   std::string from;
-  std::int32_t public_perms = 0;  ///< Those of `from`, or all if it does not protect its children.
+  /// The permissions that `from` gives to everyone, or all if it does not protect its children.
+  std::int32_t public_perms = 0;
   std::optional<acl_list> acl = {};
   std::string obstacle = {};  ///< Why there is no `acl`.
 };

@@ -15,7 +15,7 @@ namespace zkr::cli {
 /// The permissions that most recipes need on their own znodes.
 inline constexpr std::int32_t usual_permissions = perms::create | perms::remove | perms::read | perms::write;
 
-/// What a command is going to do with its ACL.
+/// Describes how a command uses its ACL.
 struct acl_use {
   /// The directory in which the command creates znodes. It need not exist yet.
   std::string directory;
@@ -37,8 +37,8 @@ struct acl_use {
 /// Whether ZKR_DEFAULT_ACL is the open ACL, or the client has neither that setting nor credentials.
 [[nodiscard]] bool defaults_to_open_acl(const connection_settings& with);
 
-/// Like connect_or_complain(). A client can create its chroot with the ACL while it connects, which is before choose_acl(). This one
-/// does so only if the ACL gives it the usual permissions.
+/// Like connect_or_complain(). A client may create its chroot with the ACL while it connects, which is before
+/// choose_acl() runs. This client does so only if the ACL gives it `usual_permissions`.
 [[nodiscard]] std::optional<client> connect_for_acl(const connection_settings& with);
 
 }  // namespace zkr::cli

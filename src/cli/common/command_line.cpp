@@ -9,7 +9,7 @@
 namespace zkr::cli {
 namespace {
 
-/// The parser's options have no place for such a mark.
+/// CLI::Option has no field for this flag.
 std::vector<const CLI::Option*>& options_with_empty_values() {
   static std::vector<const CLI::Option*> all;
   return all;

@@ -13,11 +13,11 @@
 
 namespace zkr::cli {
 
-/// What the command line has said, once it is parsed.
+/// The parsed command line.
 struct command_line {
   connection_settings with;
   inherited_signals signals;
-  std::vector<std::string> command;  ///< What stands behind `--` of a command that runs another.
+  std::vector<std::string> command;  ///< The COMMAND after `--`, for a command that runs another program.
   std::function<int()> run;          ///< The chosen command; returns the tool's exit status.
 
   std::vector<const CLI::Option*> typed;  ///< The options that come neither from a variable nor from a file.
@@ -28,8 +28,8 @@ struct command_line {
   void drop_default(const std::string& option, Value& value) const {
     if (!is_typed(option)) value = Value();
   }
-  /// Warns of those of `options` that were typed. Variables and the file of defaults serve many commands, so they get no
-  /// warning. Scripts may have such options, so they are no errors.
+  /// Warns about each of `options` that was typed. Environment variables and the defaults file serve many commands, so
+  /// they cause no warning. It is not an error, because existing scripts may pass such options.
   void warn_of_no_effect(std::initializer_list<const char*> options, std::string_view when) const;
 
   /// Makes `action` the one to run if the user chooses `subcommand`.
@@ -75,7 +75,7 @@ CLI::Option* add_parsed(CLI::App& app, const std::string& name, Value& into, Par
 CLI::Option* offer_values(CLI::Option* option, std::vector<std::string> values);
 [[nodiscard]] std::vector<std::string> offered_values(const CLI::Option& option);
 
-/// An option whose value is one of some words.
+/// An option whose value is one of the keys of `words`.
 template <typename Choice, typename Value>
 CLI::Option* add_choice(CLI::App& app, const std::string& name, Value& into, const std::map<std::string, Choice>& words,
                         const std::string& meaning) {

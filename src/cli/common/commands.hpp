@@ -10,7 +10,7 @@ namespace zkr::cli {
 
 struct command_line;
 
-// Each adds the commands of one file.
+// Each function adds the commands of one source file.
 void add_read_commands(CLI::App& app, command_line& line);
 void add_who_command(CLI::App& app, command_line& line);
 void add_history_command(CLI::App& app, command_line& line);
@@ -39,7 +39,7 @@ void add_copy_commands(CLI::App& app, command_line& line);
 void add_tree_commands(CLI::App& app, command_line& line);
 void add_operator_commands(CLI::App& app, command_line& line);
 
-/// The last of them: they tell about the others.
+/// Call this one last, because its commands describe the others.
 void add_manual_commands(CLI::App& app, command_line& line);
 
 using command_adder = void (*)(CLI::App& app, command_line& line);

@@ -15,7 +15,7 @@
 namespace zkr::cli {
 namespace {
 
-/// Prints what the library says of itself.
+/// Prints the library's log messages and events for --verbose.
 class verbose_observer final : public observer {
  public:
   void on_log(log_level level, std::string_view line) override {
@@ -61,7 +61,8 @@ int take_uri(connection_settings& with) {
   take_server_list(with);
   if (!with.tls) with.tls = std::move(all->tls);
   if (!with.kerberos) with.kerberos = std::move(all->kerberos);
-  // Only the commands that hold something use these, because a session file cannot serve two clients.
+  // Only the commands that hold a lock, leadership or a registration use these, because a session file cannot serve two
+  // clients.
   all->close_on_crash = false;
   const auto delay = std::exchange(all->close_on_crash_delay, {});
   if (!with.crash_delay) with.crash_delay = delay;
@@ -90,7 +91,7 @@ client_options make_client_options(const connection_settings& with) {
     options.auth.push_back({one.substr(0, colon), one.substr(colon + 1)});
   }
   if (with.verbose) options.observer = std::make_shared<verbose_observer>();
-  if (options.default_acl.empty()) {  // choose_acl() asks for it if necessary, but a chroot would exist by then.
+  if (options.default_acl.empty()) {  // choose_acl() may demand an ACL later, which is too late for a chroot.
     if (detail::has_credentials(options)) options.chroot = missing_chroot::fail;
     options.default_acl = open_acl();
   }

@@ -18,17 +18,17 @@ class companion;
 
 namespace zkr::cli {
 
-/// What the common options of all commands that talk to a server say.
+/// The values of the global options that control the connection to the servers.
 struct connection_settings {
   std::string servers = "127.0.0.1:2181";
   std::string servers_problem;  ///< Why the value of `--servers` was rejected; `servers` is then empty.
   std::string uri;  ///< The whole value of `--servers` if it was a zk:// URI; `servers` then has only the hosts.
   std::optional<duration> session_timeout;
-  std::optional<duration> timeout;      ///< Of the command; each gives it a default.
+  std::optional<duration> timeout;      ///< The timeout of the command. Each command has its own default.
   std::optional<duration> crash_delay;  ///< client_options::close_on_crash_delay, for `elect`, `lock` and `register`.
   std::string session_file;             ///< client_options::session_file, for the same commands.
-  bool verbose = false;                 ///< What happens inside goes to standard error.
-  client_options other;                 ///< What `servers` said beside them, as zk://HOSTS?NAME=VALUE.
+  bool verbose = false;                 ///< Logs client activity to standard error.
+  client_options other;                 ///< The other options from a URI of the form zk://HOSTS?NAME=VALUE.
   acl_list chroot_acl;                  ///< The value of --acl, for a chroot that the command creates.
   bool has_named_servers = false;       ///< `servers` is not the default.
   bool has_typed_tls = false;           ///< The command line has a TLS option or a file of defaults, and TLS is on.
@@ -40,7 +40,7 @@ struct connection_settings {
   std::vector<std::string> auth;  ///< SCHEME:CREDENTIALS
 };
 
-/// Longest wait of a command that reads or writes nodes, where `--timeout` says nothing.
+/// The timeout of a command that reads or writes znodes, if `--timeout` is not given.
 inline constexpr duration default_timeout = std::chrono::seconds(15);
 
 /// With this value of `max_request_bytes`, the server decides how large a request may be.
@@ -57,7 +57,7 @@ int reject_servers(const connection_settings& with, int status);
 /// The result of an attempt to open a client.
 struct connect_outcome {
   result<zkr::client> client;
-  std::string last_attempt = {};  ///< After a timeout, the most telling failure at any address. It may be empty.
+  std::string last_attempt = {};  ///< After a timeout, the most informative failure at any address. It may be empty.
 };
 
 /// Like client::connect. See client_access::connect_with_companion() for the last two parameters.
@@ -65,7 +65,7 @@ struct connect_outcome {
                                              std::shared_ptr<detail::companion> companion = nullptr,
                                              std::int32_t chroot_permissions = 0);
 
-/// Connects, and says on standard error why not where it cannot.
+/// Connects. If that fails, it prints the reason on standard error.
 [[nodiscard]] std::optional<client> connect_or_complain(const connection_settings& with);
 
 /// Connects a client that can write znodes of any size.
@@ -82,14 +82,14 @@ void note_identity_option(std::string option);
 /// Prints one line about a failure, followed by `advice` on what to do. After `no_auth`, it adds permission_advice(),
 /// which the error's own detail must therefore leave out. @return exit_status::failure.
 int complain(const error& why, std::string_view advice = {});
-/// The same for a failed connect: says what to look at.
+/// The same for a failed connection attempt, with advice on what to check.
 int complain_about_connecting(const error& why, const connection_settings& with, std::string_view last_attempt = {});
 int complain_about_connecting(const connect_outcome& failed, const connection_settings& with);
 
-/// Connects on a thread of its own, so that the caller can go on looking after signals.
+/// Connects on a separate thread, so that the caller can keep handling signals.
 class background_connect {
  public:
-  /// `when_done` is set once `take()` has something to give; it outlives this object.
+  /// `when_done` is set as soon as `take()` has a result. It must outlive this object.
   background_connect(client_options options, call_options wait, const wakeup& when_done);
   /// The same with a function that connects.
   background_connect(unique_function<connect_outcome()> connect, const wakeup& when_done);

@@ -16,15 +16,15 @@
 
 namespace zkr::cli {
 
-/// What the library's threads have seen, for the tool's own to print: left to them, the output could not end the tool when
-/// it fails.
+/// Passes items from the library's threads to the tool's main thread, which prints them. If the library's threads
+/// printed them, a failed write could not end the tool.
 template <typename Item>
 class inbox {
  public:
   [[nodiscard]] int fd() const noexcept { return wake_.fd(); }
   [[nodiscard]] const wakeup& wake() const noexcept { return wake_; }
 
-  /// From any thread.
+  /// Thread-safe.
   void put(Item what) {
     {
       const std::scoped_lock lock(mutex_);
@@ -46,11 +46,11 @@ class inbox {
   std::deque<Item> seen_;  // guarded by mutex_
 };
 
-/// Connects, begins to follow something, and shows what comes of it until a signal comes.
+/// Connects, starts a subscription, and shows its items until a signal arrives.
 ///
-/// @param begin  takes the client and the inbox; what it returns is kept meanwhile.
-/// @param show   takes an item; a status that is not exit_status::ok is the end.
-/// @param once   ends after the first item.
+/// @param begin  Starts the subscription, given the client and the inbox. Its result is kept alive until the end.
+/// @param show   Prints an item. Any status other than exit_status::ok ends the loop.
+/// @param once   Whether to return after the first item.
 /// @return       the tool's exit status.
 template <typename Item, typename Begin, typename Show>
 int follow(const connection_settings& with, Begin begin, Show show, bool once = false) {

@@ -14,9 +14,9 @@ namespace zkr::cli {
 struct http_request {
   std::string method;
   std::string path;                               // decoded
-  std::map<std::string, std::string> parameters;  // of the query; the first of each name
-  std::string authorization;                      // the header
-  std::string address;                            // where it comes from
+  std::map<std::string, std::string> parameters;  // the query parameters; the first value of each name
+  std::string authorization;                      // the Authorization header
+  std::string address;                            // the client's address
   std::string body;
 };
 
@@ -29,14 +29,16 @@ struct http_answer {
 
 /// Called from several threads.
 using http_handler = std::function<http_answer(const http_request&)>;
-/// Asked before a body of more than 64 KiB is read: unset where that may be done, else the answer.
+/// Is called before a body of more than 64 KiB is read. Returns nothing to allow that, or else the response to send.
 using http_gate = std::function<std::optional<http_answer>(const http_request&)>;
 
-/// Serves until its end, which ends at once what is being received or sent; handlers that wait must be ended before.
-/// A connection carries one request, and is closed after five seconds of silence. The server closes connections beyond 128
-/// at once, so that they cannot use up the descriptors of the process. Two servers on one port are an error.
+/// Serves requests until it is destroyed. The destructor aborts transfers in progress. Handlers that wait must be
+/// stopped before that.
+/// A connection carries one request, and is closed after five seconds of silence. Beyond 128 connections, the server
+/// closes new ones immediately, so that they cannot use up the file descriptors of the process. Two servers on one port
+/// are an error.
 ///
-/// @par Threads  its own.
+/// @par Threads  The server runs its own threads.
 class http_server {
  public:
   virtual ~http_server() = default;
@@ -48,19 +50,19 @@ class http_server {
   http_server& operator=(const http_server&) = default;
 };
 
-/// @param port  0: a free one.
-/// @param gate  null: no body is that large.
-/// @par Errors  io_error: the address or the port cannot be had. unsupported: the module zkr_http.so, in which the server
-///              is, cannot be loaded.
+/// @param port  0 selects a free port.
+/// @param gate  If it is null, bodies of more than 64 KiB are rejected.
+/// @par Errors  io_error: the server cannot listen on the address and port. unsupported: the module zkr_http.so, which
+///              contains the server, cannot be loaded.
 [[nodiscard]] result<std::unique_ptr<http_server>> open_http(const std::string& address, int port,
                                                              const http_handler& answer, const http_gate& gate = {});
 
 [[nodiscard]] http_answer say(const nlohmann::json& what);
-/// `why` comes from anywhere.
+/// Returns an error response. `why` is untrusted text, and is escaped.
 [[nodiscard]] http_answer refuse(int status, const std::string& why);
 
 }  // namespace zkr::cli
 
-/// The one function of the module. The result, which the caller deletes, is null where it cannot listen.
+/// The module's only entry point. The caller deletes the result, which is null if the server cannot listen.
 extern "C" zkr::cli::http_server* zkr_open_http(const std::string& address, int port,
                                                 const zkr::cli::http_handler& answer, const zkr::cli::http_gate& gate);

@@ -37,7 +37,8 @@ std::string option_for(const std::string& prefix, const char* name) {
   return "--" + end + name;
 }
 
-/// From the file, the environment or the terminal; never from the command line, which everybody on the machine can read.
+/// Reads the password from the file, the environment or the terminal. It never comes from the command line, which every
+/// user of the host can read.
 std::optional<std::string> read_password(const connection_settings& with, const std::string& prefix) {
   if (!with.password_file.empty()) {
     auto text = read_text_file(with.password_file);

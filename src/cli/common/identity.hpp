@@ -4,17 +4,17 @@
 
 #include "cli/common/connection.hpp"
 
-// Who the tool is to the servers, and whom it trusts: options that all commands share.
+// Adds the global options for authentication and TLS.
 namespace zkr::cli {
 
 void add_identity_options(CLI::App& app, connection_settings& with);
 
-/// Says on standard error why not where it cannot. @return an exit status.
+/// Loads the TLS module. If that fails, it prints the reason on standard error. @return an exit status.
 [[nodiscard]] int load_tls();
 
-/// Makes what they name ready: reads passwords, also from the terminal, and loads TLS. Says on standard error why not where it
-/// cannot. @return an exit status.
-/// @param prefix  of the environment variables that hold secrets.
+/// Prepares authentication: reads passwords, from the terminal if necessary, and loads TLS. If that fails, it prints
+/// the reason on standard error. @return an exit status.
+/// @param prefix  The prefix of the environment variables that hold secrets.
 [[nodiscard]] int prepare_identity(connection_settings& with, const std::string& prefix = "ZKR_");
 
 }  // namespace zkr::cli

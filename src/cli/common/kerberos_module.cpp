@@ -1,4 +1,4 @@
-// The module zkr_kerberos.so: logins by Kerberos, for those commands that want it.
+// The module zkr_kerberos.so, which is loaded only for Kerberos authentication.
 
 #include "kerberos/kerberos_login.hpp"
 

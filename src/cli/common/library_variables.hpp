@@ -5,9 +5,9 @@
 // The variables of client_options::from_env() that belong to no option of the tool.
 namespace zkr::cli {
 
-/// Applies them, after take_uri(). As in the library, they override a URI in ZKR_SERVERS, but the options of the tool
-/// override them. Unlike from_env(), it ignores empty and unknown variables, such as the ZKR_PORT that Kubernetes sets.
-/// Says on standard error what is wrong. @return an exit status.
+/// Applies these variables, after take_uri(). As in the library, they override a URI in ZKR_SERVERS, but the options of
+/// the tool override them. Unlike from_env(), it ignores empty and unknown variables, such as the ZKR_PORT that
+/// Kubernetes sets. Prints errors on standard error. @return an exit status.
 [[nodiscard]] int take_library_variables(connection_settings& with);
 
 /// Puts the hosts and the chroot that the user has named into ZKR_SERVERS, unless that is set, so that COMMAND inherits them.

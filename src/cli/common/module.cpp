@@ -11,7 +11,7 @@ result<void*> find_in_module(const char* module, const char* function) {
   const auto folder = std::filesystem::read_symlink("/proc/self/exe", none).parent_path();
   auto file = folder / module;
   if (!std::filesystem::exists(file, none)) file = (folder / ZKRECIPES_MODULE_FOLDER / module).lexically_normal();
-  // Its code may be needed until the end of the process.
+  // The module is never closed, because its code may be needed until the process exits.
   void* const loaded = ::dlopen(file.c_str(), RTLD_NOW | RTLD_LOCAL);
   void* const found = loaded == nullptr ? nullptr : ::dlsym(loaded, function);
   if (found != nullptr) return found;

@@ -4,9 +4,10 @@
 
 namespace zkr::cli {
 
-/// A function of a module that few commands need, and all would pay for at their start: "zkr_http.so", "zkr_tls.so". It is
-/// beside the tool, as it was built, or where it is installed; and is never unloaded.
-/// @par Errors  unsupported: it cannot be loaded, and why.
+/// Loads a module, such as "zkr_http.so" or "zkr_tls.so", and returns one of its functions. Few commands need these
+/// modules, and linking them would slow down the start of every command. The module is searched for next to the tool,
+/// as in a build tree, and then in its installation directory. It is never unloaded.
+/// @par Errors  unsupported: the module cannot be loaded. The detail gives the reason.
 [[nodiscard]] result<void*> find_in_module(const char* module, const char* function);
 
 }  // namespace zkr::cli

@@ -48,7 +48,7 @@ void progress::run() {
   }
 }
 
-// The cursor goes back: what is printed next, perhaps by another thread, stands in the place of this.
+// Moves the cursor back to the start of the line, so that the next output, perhaps from another thread, overwrites it.
 void progress::show(const std::string& text) {
   const auto line = fmt::format("\r{:<{}}\r", text, shown_);
   shown_ = text.size();

@@ -11,8 +11,8 @@
 
 namespace zkr::cli {
 
-/// Says on a terminal how far a job is that takes longer than a second: in one line, which goes with the job. Where standard
-/// error is no terminal it does nothing.
+/// Shows the progress of a job that takes longer than a second, in one line that is erased when the job ends. It does
+/// nothing unless standard error is a terminal.
 class progress {
  public:
   progress();
@@ -20,15 +20,15 @@ class progress {
   progress(const progress&) = delete;
   progress& operator=(const progress&) = delete;
 
-  /// A part of the job begins.
-  /// @param what   "copied": what becomes of the nodes; it lives as long as this.
-  /// @param total  how many there will be; 0: nobody knows.
+  /// Starts a phase of the job.
+  /// @param what   The verb for the znodes, such as "copied". The string must outlive this object.
+  /// @param total  The expected number of znodes, or 0 if it is unknown.
   void begin(const char* what, std::size_t total = 0) noexcept;
-  /// So many nodes more are done.
+  /// Counts more znodes as done.
   void add(std::size_t nodes = 1) noexcept { done_.fetch_add(nodes, std::memory_order_relaxed); }
-  /// Takes the line away: to be called before anything is printed on standard output.
+  /// Erases the line. Call it before printing to standard output.
   void end();
-  /// The same, and then says why the job has failed. @return exit_status::failure.
+  /// Erases the line, and prints why the job has failed. @return exit_status::failure.
   int fail(const error& why);
 
  private:
@@ -38,7 +38,7 @@ class progress {
   std::atomic<const char*> what_ = "read";
   std::atomic<std::size_t> total_ = 0;
   std::atomic<std::size_t> done_ = 0;
-  std::size_t shown_ = 0;  ///< Columns of the line that stands there; the thread's, until it has ended.
+  std::size_t shown_ = 0;  ///< The width of the line on the screen. Only `thread_` uses it while that thread runs.
   std::mutex mutex_;
   std::condition_variable ended_;
   bool ending_ = false;  // guarded by mutex_

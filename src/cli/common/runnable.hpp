@@ -4,13 +4,14 @@
 
 namespace zkr::cli {
 
-/// Whether a command can be run, by the rules of execvp; says on standard error why not. Asked at once rather than after a
-/// wait of hours. @return exit_status::ok, cannot_run or no_such_command.
+/// Checks whether a command can be run, by the rules of execvp, and prints the reason on standard error if not. Call it
+/// early, so that the error does not come after hours of waiting. @return exit_status::ok, cannot_run or
+/// no_such_command.
 int check_runnable(const std::string& program);
 /// The same check without a message.
 [[nodiscard]] bool is_runnable(const std::string& program);
 
-/// As a shell has it: the command's status, or 128 and the number of the signal that ended it.
+/// Converts a wait status as a shell does: to the exit status, or to 128 plus the number of the terminating signal.
 [[nodiscard]] int exit_status_of(int wait_status);
 
 }  // namespace zkr::cli

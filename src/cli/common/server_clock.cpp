@@ -4,8 +4,8 @@
 
 namespace zkr::cli {
 
-// Only nodes bear the servers' time. So one transaction makes a node and removes it: nobody sees it, and nobody watches the
-// list in which it would stand.
+// The servers' time is available only in the stat of a znode. So one transaction creates a znode and deletes it. No
+// client sees that znode, and clients do not watch the children of its parent.
 result<std::int64_t> read_server_clock(connection_settings with) {
   const std::string path = "/zookeeper/clock";
   if (const auto hosts = detail::read_hosts({.hosts = with.servers})) with.servers = hosts->servers;

@@ -6,7 +6,7 @@
 
 namespace zkr::cli {
 
-/// The wall clock that the times of nodes are by, ms since 1970.
+/// Returns the wall clock from which the servers take the timestamps of znodes, in milliseconds since 1970.
 [[nodiscard]] result<std::int64_t> read_server_clock(connection_settings with);
 
 }  // namespace zkr::cli

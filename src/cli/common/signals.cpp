@@ -84,8 +84,8 @@ void keep_exit_statuses() noexcept { ::signal(SIGCHLD, SIG_DFL); }
 
 inherited_signals inherited_signals::take_over() noexcept {
   inherited_signals found;
-  // With SIGTTOU blocked, messages go out while the command has the terminal. If it were ignored instead, the request
-  // of a pager that starts together with the tool would be lost.
+  // With SIGTTOU blocked, the tool can print messages while the command has the terminal. If the signal were ignored
+  // instead, the tool would miss a request for the terminal from a pager that starts together with it.
   sigset_t output;
   sigemptyset(&output);
   sigaddset(&output, SIGTTOU);
@@ -93,13 +93,13 @@ inherited_signals inherited_signals::take_over() noexcept {
   struct sigaction ours {};
   ours.sa_handler = SIG_IGN;
   sigaction(SIGPIPE, &ours, &found.pipe_);
-  ours.sa_handler = SIG_DFL;  // inherited as ignored, waitpid() would find no child
+  ours.sa_handler = SIG_DFL;  // If SIGCHLD stayed ignored, waitpid() would find no child.
   sigaction(SIGCHLD, &ours, &found.child_);
   if (adopts_orphans()) {
     ours.sa_handler = SIG_DFL;
     ours.sa_flags = SA_NOCLDWAIT;
     sigaction(SIGCHLD, &ours, nullptr);
-    while (waitpid(-1, nullptr, WNOHANG) > 0) continue;  // those of the script that has started the tool with exec
+    while (waitpid(-1, nullptr, WNOHANG) > 0) continue;  // children of a script that started the tool with exec
   }
   return found;
 }
@@ -117,7 +117,7 @@ void inherited_signals::restore() const noexcept {
 
 namespace {
 
-/// Takes what is pending, with what it does by default.
+/// Unblocks a signal briefly, so that its default action runs if it is pending.
 void let_through(int signal) noexcept {
   sigset_t set;
   sigemptyset(&set);
@@ -155,7 +155,7 @@ void accept_ctrl_c() noexcept { is_ctrl_c_accepted = true; }
 
 int final_status(int status) {
   if (is_ctrl_c_accepted) return status;
-  if (is_termination_pending()) {  // It has arrived during the last step of the work.
+  if (is_termination_pending()) {  // The signal arrived during the last step of the work.
     for (signal_source late(activity::changing); late.read();) continue;
   }
   if (!has_read_ctrl_c) return status;

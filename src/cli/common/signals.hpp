@@ -39,13 +39,14 @@ enum class activity : unsigned {
 /// The signal mask and the dispositions that this process was started with; a command that it starts gets them back.
 class inherited_signals {
  public:
-  /// Notes them, then ignores SIGPIPE, blocks SIGTTOU and has children collected by us. Called first of all.
-  /// In a process that adopts orphans, such as PID 1, the kernel reaps all children instead.
+  /// Saves them, then ignores SIGPIPE, blocks SIGTTOU and resets SIGCHLD so that this process can reap its children.
+  /// Call it first at startup. In a process that adopts orphans, such as PID 1, the kernel reaps all children instead.
   static inherited_signals take_over() noexcept;
-  /// Puts them back. Async-signal-safe.
+  /// Restores the saved mask and dispositions. Async-signal-safe.
   void restore() const noexcept;
 
-  /// The signal that asks the command to exit. If the user has chosen one, restore() also lets it through.
+  /// The signal that asks the command to exit. If the user has chosen one, restore() also unblocks it and restores its
+  /// default action.
   int stop_signal = SIGTERM;
 
  private:
@@ -54,15 +55,16 @@ class inherited_signals {
   struct sigaction child_ {};
 };
 
-/// Stops the process group that we are in, with SIGTSTP or SIGTTIN, until it goes on. Both, and SIGCONT, are blocked.
-/// @return false where it was not stopped: there is no shell that could let it go on.
+/// Stops this process group with SIGTSTP or SIGTTIN, and returns when it is continued. Both signals and SIGCONT must be
+/// blocked.
+/// @return false if the group was not stopped, because no shell could continue it.
 bool stop_group(int signal) noexcept;
 /// Whether a blocked signal that asks the tool to exit is waiting to be read.
 [[nodiscard]] bool is_termination_pending() noexcept;
 /// Ends this process by a signal that is blocked.
 void end_by(int signal) noexcept;
 
-/// Makes exited children wait for waitpid(), even if this process or its parent adopts orphans.
+/// Keeps exited children until waitpid() reaps them, even if this process or its parent adopts orphans.
 void keep_exit_statuses() noexcept;
 
 /// Ends this process by SIGINT if the user has pressed Ctrl-C, because a shell stops its script only then. Every
@@ -71,16 +73,17 @@ void keep_exit_statuses() noexcept;
 /// Makes final_status() ignore Ctrl-C, because that is the normal end of this subcommand, or COMMAND has handled it.
 void accept_ctrl_c() noexcept;
 
-/// Signals as something to poll for. They stay blocked afterwards.
+/// Delivers signals through a descriptor that can be polled. The signals stay blocked after its destruction.
 class signal_source {
  public:
-  /// Blocks the signals in this thread, and in those that it starts; ones that are ignored (nohup, a shell's `&`) stay so.
+  /// Blocks the signals in this thread and in the threads that it starts. Ignored signals (nohup, a shell's `&`) stay
+  /// ignored.
   explicit signal_source(activity doing);
 
   [[nodiscard]] int fd() const noexcept { return fd_.get(); }
-  /// The next one that has arrived.
+  /// Returns the next pending signal, if there is one.
   [[nodiscard]] std::optional<int> read() noexcept;
-  /// Whether the last one was typed, and so sent to all of our process group.
+  /// Whether the last signal came from the keyboard, and so went to the whole process group.
   [[nodiscard]] bool typed() const noexcept { return typed_; }
 
  private:

@@ -19,7 +19,7 @@ using detail::utc;
 [[nodiscard]] std::int64_t wall_clock_ms();
 /// Parses a session ID as the tool prints it: "0x1f", or a signed decimal number.
 [[nodiscard]] std::optional<std::int64_t> parse_session(std::string_view text);
-/// Metadata as lines "name value", one each, times in UTC.
+/// Returns the stat as lines of the form "name value", with times in UTC.
 [[nodiscard]] std::string stat_lines(const stat_t& stat);
 [[nodiscard]] nlohmann::ordered_json stat_json(const stat_t& stat);
 /// The number that the next sequential child gets, which is the number of children ever created. The server stores that
@@ -27,19 +27,19 @@ using detail::utc;
 [[nodiscard]] inline std::int64_t next_sequence_number(const stat_t& stat) noexcept {
   return (static_cast<std::uint32_t>(stat.cversion) + static_cast<std::uint32_t>(stat.num_children)) / 2U;
 }
-/// Data as a JSON member: "data" where it is UTF-8, else "data_base64".
+/// Adds the data as a JSON field: "data" if it is UTF-8, and otherwise "data_base64".
 void put_data(nlohmann::ordered_json& into, const std::string& data);
 /// Formats JSON on one line. A field NAME that is not UTF-8 gets replacement characters, and a field NAME_base64 is added
 /// with its exact bytes.
 [[nodiscard]] std::string json_line(const nlohmann::ordered_json& what);
-/// One JSON text and a line end to standard output. @return the exit status.
+/// Prints a JSON document and a newline to standard output. @return the exit status.
 int print_json(const nlohmann::ordered_json& what);
-/// Writes bytes to standard output. If that is a terminal, control characters are escaped.
-/// @return the exit status; says on standard error why it failed.
+/// Writes bytes to standard output. If that is a terminal, control characters are escaped. A failure is reported on
+/// standard error. @return the exit status.
 int print_raw(std::string_view bytes);
 /// Prints the result of a change. If that fails, it reports `change`, such as "/a was created", on standard error.
 int print_after_change(std::string_view bytes, std::string_view change);
-/// Reports `change` in the same way unless `status`, that of printing the result, is `ok`. @return `status`.
+/// Reports `change` in the same way if printing the result has failed with `status`. @return `status`.
 int report_unprinted_change(int status, std::string_view change);
 
 }  // namespace zkr::cli

@@ -23,7 +23,7 @@ constexpr int stalled_reader_ms = 250;
 std::atomic<bool> limits_stderr_waits = false;
 std::atomic<bool> is_stderr_stalled = false;
 
-/// Whether a write would return at once, also if it would fail.
+/// Whether a write would return without blocking, even if only with an error.
 bool takes_output(int fd, int timeout_ms) {
   pollfd polled{fd, POLLOUT, 0};
   return ::poll(&polled, 1, timeout_ms) != 0;

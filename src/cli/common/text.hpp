@@ -19,20 +19,21 @@ using detail::format_duration;
 using detail::parse_duration;
 using detail::parse_number;
 
-/// Text of foreign origin made fit for a terminal and for one line: control characters and broken UTF-8 as "\x1b".
+/// Makes untrusted text safe to print on one line of a terminal. Control characters and invalid UTF-8 are escaped, as
+/// in "\x1b".
 [[nodiscard]] std::string printable(std::string_view text);
 /// Like `printable`, but keeps tabs and line endings.
 [[nodiscard]] std::string printable_lines(std::string_view text);
 
 using detail::shell_word;
 
-/// If an argument has the form of credentials or of a URI with options, messages show only its first part. They may quote
-/// it because it was given in the wrong place. Paths and valid lists of servers stay as they are. Call it before this process
-/// starts threads.
+/// Registers an argument that has the form of credentials or of a URI with options, so that messages show only its
+/// first part. A message may quote such an argument if it was given in the wrong place. Paths and valid server lists
+/// are not hidden. Call it before this process starts threads.
 void hide_secrets_of(std::string_view word);
 /// The same for a word that is known to be USER or USER:PASSWORD.
 void hide_password_after_user(std::string_view word);
-/// Replaces these passwords with asterisks.
+/// Replaces the registered secrets in `message` with asterisks.
 [[nodiscard]] std::string without_secrets(std::string message);
 
 /// Prints a line on standard error, after the tool's name.

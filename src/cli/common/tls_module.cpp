@@ -1,4 +1,4 @@
-// The module zkr_tls.so: TLS, for those commands that want it.
+// The module zkr_tls.so, which is loaded only by commands that use TLS.
 
 #include <string>
 

@@ -32,7 +32,7 @@ Examples:
   zkr data export /var/lib/zk /app            Export /app and its descendants for `zkr import`
   zkr data restore /var/lib/zk --to 0x1f -o /var/lib/zk-before)";
 
-/// Lines that leave in pieces.
+/// Buffers lines of output, and writes them in chunks.
 class output {
  public:
   explicit output(bool json_text) : json_text_(json_text) {}

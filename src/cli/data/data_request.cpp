@@ -52,7 +52,7 @@ looked_at::looked_at(const folder_request& asked)
       folder_(backend::data_folder::at(*files_, asked.data_dir, asked.log_dir)),
       first_times_(read_times()),
       lacks_logs_(backend::may_lack_logs(folder_)) {
-  // The files cannot show that there was no later write, for which a server would have created a log.
+  // Without a log, the files cannot prove that there was no write after the snapshot.
   if (lacks_logs_) {
     print_message(
         "data: warning: {} has no transaction log, so changes after the newest snapshot may be missing; if the server "
@@ -113,7 +113,7 @@ bool looked_at::is_open_for_writing() const {
   return false;
 }
 
-// A server that is in the middle of a file writes again soon.
+// Waits briefly for the files to change. A server that is in the middle of writing a file will write again soon.
 bool looked_at::is_changing() const {
   using namespace std::chrono_literals;
   auto newest = std::filesystem::file_time_type::min();

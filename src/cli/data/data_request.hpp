@@ -14,7 +14,7 @@
 
 namespace zkr::cli {
 
-/// What the command line of `zkr data` says; each command has its own part of it.
+/// The options of `zkr data`. Each subcommand uses some of them.
 struct folder_request {
   std::string data_dir;
   std::string log_dir;
@@ -24,8 +24,8 @@ struct folder_request {
   std::int64_t from = 0;
   std::int64_t to = std::numeric_limits<std::int64_t>::max();
   std::string path = "/";
-  std::string output;  ///< File or folder to make.
-  std::string moment;  ///< To which a folder is restored.
+  std::string output;  ///< The file or directory to create.
+  std::string moment;  ///< The zxid or time to restore to.
 };
 
 /// A data directory that a server may be using. The class takes no lock, because that would keep a server from starting.
@@ -37,7 +37,7 @@ class looked_at {
   [[nodiscard]] backend::writer_probe probe() const {
     return [this] { return is_in_use(); };
   }
-  /// Prints what an operator should know about a loaded state on standard error.
+  /// Prints the notes and the warning from loading a state to standard error.
   static void print_notes(const backend::recovered& loaded);
   /// Whether the directory has no log although a server may have used it. The constructor warns of that.
   [[nodiscard]] bool lacks_logs() const noexcept { return lacks_logs_; }
@@ -69,14 +69,14 @@ class looked_at {
 /// Fails with a message unless the result is complete, or the user accepts that it is not. @return an exit status.
 [[nodiscard]] int require_complete(bool is_complete, const folder_request& asked);
 
-// Commands with a file of their own. @return the exit status.
+// These subcommands are in separate source files. @return the exit status.
 
 int export_folder(const folder_request& asked);
 int restore_folder(const folder_request& asked);
 
-/// "0x1f" or "31".
+/// Parses a zxid such as "0x1f" or "31".
 [[nodiscard]] std::optional<std::int64_t> parse_zxid(std::string_view text);
-/// A time as the tool prints it, with its zone: ms since 1970.
+/// Parses a time as the tool prints it, including its zone. Returns milliseconds since 1970.
 [[nodiscard]] std::optional<std::int64_t> parse_utc(std::string text);
 
 }  // namespace zkr::cli

@@ -30,7 +30,8 @@ struct past_moment {
   std::int64_t time_ms = 0;
 };
 
-/// The last transaction before the first that came later: whatever clocks did, nothing from behind that moment is in.
+/// Finds the transaction that precedes the first one with a time after `time_ms`. So the result includes no later
+/// transaction, even if the clocks went backwards.
 struct moment_search {
   std::int64_t time_ms;
   std::optional<past_moment> found;
@@ -42,7 +43,7 @@ struct moment_search {
   }
 };
 
-/// @return the zxid, or unset: standard error says why.
+/// Returns the zxid for a time. On failure, it prints the reason on standard error and returns nothing.
 std::optional<std::int64_t> find_moment(const backend::data_folder& in, std::int64_t time_ms) {
   moment_search search{time_ms, {}, {}};
   const auto logs =

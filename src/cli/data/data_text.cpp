@@ -36,7 +36,7 @@ std::string_view name_of(node_kind kind) {
   return "persistent";
 }
 
-// Each puts in the type, and what the record says.
+// Each overload adds the type and the fields of a record.
 
 void put(json& into, const error_record& record) {
   into["type"] = "error";
@@ -167,7 +167,7 @@ json session_json(const database& of, std::int64_t id) {
 std::string object_line(const json& object) {
   std::string line;
   for (const auto& [name, value] : object.items()) {
-    if (std::string_view(name).ends_with("_hex")) continue;  // The line has the number itself in this form.
+    if (std::string_view(name).ends_with("_hex")) continue;  // The line already shows the number in hexadecimal.
     const bool begins = line.empty();
     if (!begins) line += ' ';
     const bool is_time = name == "time_ms" || name == "ctime_ms" || name == "mtime_ms";

@@ -6,7 +6,7 @@
 #include "server/state/database.hpp"
 #include "server/state/transaction.hpp"
 
-// What a data folder holds, as JSON objects, and as lines made of those.
+// Converts the contents of a data directory to JSON objects, and those to lines of text.
 namespace zkr::cli {
 
 [[nodiscard]] nlohmann::ordered_json transaction_json(const backend::transaction& what);
@@ -16,11 +16,12 @@ enum class data_of_nodes { left_out, shown };
                                                data_of_nodes data);
 [[nodiscard]] nlohmann::ordered_json session_json(const backend::database& of, std::int64_t id);
 
-/// The members of an object as "name=value", in one line without its end: zxids and sessions in hexadecimal, times in
-/// UTC, text fit for a terminal. What a line is about, the path or zxid that it begins with, stands without a name.
+/// Formats the fields of an object as "name=value" on one line, without a newline. Zxids and session IDs are
+/// hexadecimal, times are in UTC, and text is escaped for a terminal. The path or zxid at the start of the line has no
+/// name.
 [[nodiscard]] std::string object_line(const nlohmann::ordered_json& object);
 
-/// Whether a transaction has to do with a node or what is below it.
+/// Whether a transaction affects the znode at `path` or one of its descendants.
 [[nodiscard]] bool concerns(const backend::transaction& what, std::string_view path);
 
 }  // namespace zkr::cli

@@ -9,7 +9,7 @@
 // When the certificates of the servers and of the client expire.
 namespace zkr::cli {
 
-/// Fewer than the 30 days before its end at which a certificate is commonly renewed.
+/// Certificates are commonly renewed 30 days before they expire, so this warns only if a renewal is overdue.
 inline constexpr unsigned default_certificate_days = 21;
 
 /// The certificate that expires first in the chain of a server or of the client.

@@ -16,7 +16,7 @@
 #include "cli/inspect/write_probe.hpp"
 #include "cli/status/job_status.hpp"
 
-// `zkr check`: one line and an exit status, as the Monitoring Plugins' guidelines have them.
+// `zkr check` prints one line and exits with a status, following the Monitoring Plugins guidelines.
 namespace zkr::cli {
 namespace {
 
@@ -71,7 +71,7 @@ const char* to_string(level worst) {
   return "UNKNOWN";
 }
 
-/// Of a figure: alarming is what is above.
+/// The thresholds of a metric. A value above a threshold raises that alert.
 struct limits {
   std::optional<double> warning;
   std::optional<double> critical;
@@ -87,7 +87,7 @@ std::optional<double> milliseconds_in(std::string_view text) {
   return std::chrono::duration<double, std::milli>(*span).count();
 }
 
-/// WARN:CRIT, WARN or :CRIT.
+/// Parses WARN:CRIT, WARN or :CRIT.
 std::optional<limits> limits_in(std::string_view text, std::optional<double> (*number)(std::string_view)) {
   const auto colon = text.find(':');
   const auto first = text.substr(0, colon);
@@ -99,7 +99,7 @@ std::optional<limits> limits_in(std::string_view text, std::optional<double> (*n
   return found;
 }
 
-/// The line, part by part.
+/// Builds the line of output and the exit status.
 class check_result {
  public:
   void say(level how, const std::string& what) {
@@ -108,7 +108,7 @@ class check_result {
     text_ += what;
   }
 
-  /// A figure as performance data: 'label'=value[UOM];[warn];[crit];[min]
+  /// Adds a metric as performance data: 'label'=value[UOM];[warn];[crit];[min]
   void add(std::string_view label, double value, std::string_view unit, const limits& alarming) {
     const auto limit = [](const std::optional<double>& one) { return one ? plain(*one) : std::string(); };
     figures_ += fmt::format("{}{}={}{};{};{};0", figures_.empty() ? " | " : " ", label, plain(value), unit,
@@ -119,12 +119,12 @@ class check_result {
 
   [[nodiscard]] int print() const {
     std::string line = fmt::format("ZOOKEEPER {} - {}", to_string(worst_), printable(text_));
-    std::replace(line.begin(), line.end(), '|', '/');  // figures stand behind the first one
+    std::replace(line.begin(), line.end(), '|', '/');  // The first '|' starts the performance data.
     print_raw(line + figures_ + '\n');
     return status();
   }
 
-  /// Digits and a point only, whatever the number.
+  /// Formats a number without an exponent or trailing zeros.
   static std::string plain(double value) {
     auto text = fmt::format("{:.3f}", value);
     text.erase(text.find_last_not_of('0') + 1);
@@ -215,7 +215,7 @@ void judge_certificates(const std::vector<surveyed_server>& servers, unsigned da
   }
 }
 
-/// A figure of each server that is looked at, and how it is called.
+/// A metric with its thresholds, and its value on each checked server.
 struct figure {
   std::string_view label;
   std::string_view unit;
@@ -245,7 +245,7 @@ void judge_figure(const figure& one, const std::vector<surveyed_server>& servers
 int check(const connection_settings& with, const check_request& asked) {
   auto named = named_servers(with, asked.hosts, "check");
   if (!named) return exit_status::usage;
-  std::optional<std::size_t> only;  // among the names
+  std::optional<std::size_t> only;  // an index into `named`
   if (!asked.each.empty()) {
     const auto each = named_servers(with, asked.each, "check");
     if (!each) return exit_status::usage;

@@ -60,7 +60,7 @@ void add_server_gauges(const surveyed_server& one, std::optional<std::int64_t> l
              1);
   gauges.add("zkr_server_serving", "1 if a server is known to be serving clients, otherwise 0", server,
              state.serves() || one.in_sync ? 1 : 0);
-  // The figures of a server with two names count only once.
+  // The metrics of a server with two names count only once.
   const bool known = state.serves() && one.is_distinct();
   const bool leads = status.role == testing::member_role::leader || status.role == testing::member_role::standalone;
   gauges.add("zkr_server_lag_transactions", "Transactions by which a server lags behind the leader", server,

@@ -34,13 +34,13 @@ class diagnosis {
   void warn(std::string about, std::string what, std::string advice) {
     warnings_.push_back({std::move(about), std::move(what), std::move(advice)});
   }
-  /// Records what could not be checked, and why. Without a problem, this makes the command exit with status 3.
+  /// Records what could not be checked, and why. If no problem is found, this makes the command exit with status 3.
   void skip(std::string what) { skipped_.push_back(std::move(what)); }
 
   /// Adds what is wrong with the recipes, and what could not be read.
   void add(const recipe_survey& survey);
 
-  /// A line for each finding, and a last one that starts with `examined` and counts them.
+  /// Returns one line for each finding, and a summary line that starts with `examined`.
   [[nodiscard]] std::string text(std::string_view examined) const;
   [[nodiscard]] nlohmann::ordered_json json() const;
   /// @param printed  The exit status of printing the findings.
@@ -60,9 +60,10 @@ class diagnosis {
 struct server_info {
   known_server server;
   server_state state;
-  detail::published_config membership;  ///< Has no servers if it is not a member, or has not told.
-  named_values figures;                 ///< The reply to mntr; empty if the server does not allow it.
-  named_values configuration;           ///< The reply to conf; empty if the server does not allow it.
+  /// Has no servers if this server is not a member, or has not reported the membership.
+  detail::published_config membership;
+  named_values figures;        ///< The reply to mntr; empty if the server does not allow it.
+  named_values configuration;  ///< The reply to conf; empty if the server does not allow it.
 };
 
 /// A session timeout below which holders can lose their locks needlessly.
@@ -75,7 +76,7 @@ struct timeout_bound {
 /// Applies the rules of "Choosing a session timeout" in the manual to the settings of a server.
 [[nodiscard]] timeout_bound shortest_timeout(const server_info& server);
 
-/// What the steps share.
+/// The state that the steps share.
 struct check_context {
   const connection_settings& with;
   duration timeout;  ///< The timeout of each step.
@@ -101,8 +102,9 @@ void examine_lease_premises(const check_context& context, diagnosis& found);
 /// Opens a session with each server, and checks session timeouts and clocks. Fills in `context.negotiated`.
 void examine_sessions(check_context& context, diagnosis& found);
 
-/// Warns if holders with the client's settings would not outlast a stalled ZooKeeper leader, and names settings that do.
-/// If the servers do not tell their timing, it assumes that of Apache's sample configuration, and says so.
+/// Warns if holders with the client's settings would not outlast a stalled ZooKeeper leader, and names settings that
+/// do. If the servers do not report their timing, it assumes that of Apache's sample configuration, and notes that in
+/// the warning.
 void examine_leader_outage(const check_context& context, diagnosis& found);
 
 /// How fast a leader can be replaced after its host has failed.

@@ -11,7 +11,7 @@
 #include "cli/inspect/operator_commands.hpp"
 #include "cli/status/recipe_survey.hpp"
 
-// `zkr doctor`: what is wrong with an ensemble, and what to do.
+// `zkr doctor` reports the problems of an ensemble, and how to fix them.
 namespace zkr::cli {
 namespace {
 
@@ -55,7 +55,8 @@ void examine_znodes(const check_context& context, const std::string& path, diagn
   allow_for_dead_addresses(options, static_cast<std::size_t>(dead), context.timeout);
   auto connection = client::connect(std::move(options), {.timeout = context.timeout});
   if (!connection) return found.skip(fmt::format("{}: {}", path, connection.error().message()));
-  // Only a contender, an ephemeral znode, or one that has had children, concerns the checks that are not the recipes' own.
+  // Besides the recipes' own checks, the checks need only contenders, ephemeral znodes, and znodes that have had
+  // children.
   std::vector<tree_node> znodes;
   const auto survey = survey_recipes(*connection, path, [&znodes](const std::string& znode, const stat_t& stat) {
     if (stat.cversion != 0 || stat.ephemeral_owner != 0 || is_in_a_queue(znode)) znodes.push_back({znode, {}, stat});

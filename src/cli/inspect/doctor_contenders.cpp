@@ -55,7 +55,8 @@ void examine_owners(const check_context& context, client& connection, std::vecto
   std::erase_if(contenders, [&first](const auto* one) { return owner_of(*one, first) == owner_state::connected; });
   if (contenders.empty()) return;
 
-  // A client may be moving to another server, and `dump` is not an atomic snapshot. Report only what shows twice.
+  // A client may be moving to another server, and `dump` is not an atomic snapshot. So report only problems that both
+  // surveys show.
   std::this_thread::sleep_for(std::min<duration>(context.timeout, std::chrono::seconds(1)));
   const auto second = survey(context);
   const bool all_listed = lists_all_clients(context, first) && lists_all_clients(context, second);

@@ -51,8 +51,8 @@ struct server_timing {
 
 /// What is known of the servers that have a ZooKeeper leader. Times are in ms.
 struct ensemble_timing {
-  std::optional<server_timing> slowest;  ///< Unset if no server has told its timing.
-  bool tick_is_hidden = false;           ///< A server has not told its tick, so examine_servers() has skipped a check.
+  std::optional<server_timing> slowest;  ///< Unset if no server has reported its timing.
+  bool tick_is_hidden = false;  ///< A server has not reported its tickTime, so examine_servers() has skipped a check.
   double longest_tick = 0;
   double least_timeout = 0;
   double most_timeout = in_ms(duration::max());
@@ -109,7 +109,7 @@ std::string uri_with(const connection_settings& with, std::string_view timing) {
   return uri;
 }
 
-/// The remedy on the clients, and its price.
+/// Returns the advice for the clients' settings, and its drawback.
 std::string advice_for_clients(const connection_settings& with, const ensemble_timing& servers, double in_use) {
   const double needed = servers.slowest.value_or(server_timing()).timeout_needed(true);
   double seconds = std::ceil(std::max(needed, servers.least_timeout) / 1000);
@@ -134,7 +134,8 @@ std::string advice_for_clients(const connection_settings& with, const ensemble_t
   return prices.empty() ? advice : fmt::format("{} (then {})", advice, fmt::join(prices, ", and "));
 }
 
-/// The remedy on the servers, and its price. It is empty if they are as quick as those of `zkr ensemble init`.
+/// Returns the advice for the servers' settings, and its drawback. It is empty if the servers recover as fast as those
+/// of `zkr ensemble init`.
 std::string advice_for_servers(const ensemble_timing& servers, double in_use, bool with_tick_time) {
   const auto now = servers.slowest.value_or(server_timing());
   // A longer tick would make the option tick_time of some client wrong.

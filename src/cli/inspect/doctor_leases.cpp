@@ -6,7 +6,8 @@
 
 #include "cli/inspect/diagnosis.hpp"
 
-// Checks those premises of a lease that a server's settings show. docs/design/leases.md lists all of them.
+// Checks the assumptions of a lease that can be verified from a server's settings. docs/design/leases.md lists all
+// assumptions.
 namespace zkr::cli {
 
 void examine_lease_premises(const check_context& context, diagnosis& found) {

@@ -17,8 +17,8 @@ namespace {
 using testing::member_role;
 using testing::member_status;
 
-constexpr double slow_fsync_ms = 1000;          // Apache's server itself warns from there on
-constexpr std::int64_t many_outstanding = 100;  // it takes no more at 1000
+constexpr double slow_fsync_ms = 1000;          // the threshold of Apache's own warning
+constexpr std::int64_t many_outstanding = 100;  // Apache's server throttles at 1000
 constexpr double most_descriptors = 0.8;
 // With purging, a few snapshots remain, and a few logs, which Apache ZooKeeper extends in steps of 64 MiB.
 constexpr double suspicious_file_bytes = 2e9;
@@ -27,7 +27,7 @@ constexpr const char* stray_server_advice =
     "stop its clients, whose locks the other servers do not see, and remove it from the server list; keep its data, "
     "which has the only copy of what they wrote there";
 
-/// Reports how the server list is wrong about `one`.
+/// Reports a mismatch between the server list and the ensemble that concerns `one`.
 void examine_entry(const ensemble_survey& survey, const surveyed_server& one, diagnosis& found) {
   const auto& name = one.server.name;
   if (one.listed && one.server.addresses.empty() && one.is_distinct()) {
@@ -169,7 +169,7 @@ void examine_versions(const std::vector<server_info>& servers, diagnosis& found)
             "upgrade the older servers to the newest of these versions, one at a time");
 }
 
-/// A figure that is high for a moment says nothing: asks once more where one is.
+/// Checks lag and request queues. A short spike means nothing, so it queries the servers again if a value is high.
 void examine_load(const check_context& context, diagnosis& found) {
   const auto before = statuses_of(context.servers);
   const auto leader = testing::judge(before).leader;
@@ -183,13 +183,13 @@ void examine_load(const check_context& context, diagnosis& found) {
   std::vector<known_server> servers;
   for (const auto& one : context.servers) {
     servers.push_back(one.server);
-    if (!one.state.serves()) servers.back().addresses.clear();  // nobody waits twice for it
+    if (!one.state.serves()) servers.back().addresses.clear();  // do not wait for it a second time
   }
   const auto replies = query_servers(servers, {"srvr"}, deadline_after(boot_clock::now(), context.timeout));
   std::vector<member_status> now;
   for (std::size_t i = 0; i < servers.size(); ++i) {
     const auto state = read_state(servers[i], replies[i].front());
-    // Behind is who has not come by now to where the leader was then.
+    // A server lags if it has still not reached the zxid that the leader had at the first query.
     now.push_back(leader == i ? before[i] : state.status);
     if (is_full(state) && is_full(context.servers[i].state)) {
       found.add(servers[i].name, fmt::format("{} requests are waiting for a reply", *state.outstanding),
@@ -205,7 +205,8 @@ void examine_load(const check_context& context, diagnosis& found) {
   }
 }
 
-/// Records the checks for which a server's replies have no input. Its silence about a figure is no sign of health.
+/// Records the checks that were skipped because a server's replies lack the metric. A missing metric is no sign of
+/// health.
 void skip_unreported(const server_info& one, diagnosis& found) {
   std::vector<std::string_view> missing;
   if (!value_of(one.figures, "zk_max_fsynctime")) missing.emplace_back("fsync times");
@@ -240,8 +241,8 @@ void examine_figures(const server_info& one, diagnosis& found) {
   }
 }
 
-/// Returns the size of a server's snapshots and logs, or 0 if it does not tell. The reply to conf has the same sizes as
-/// that to dirs, and also shows whether both are of one directory.
+/// Returns the size of a server's snapshots and logs, or 0 if it does not report it. The reply to conf has the same
+/// sizes as that to dirs, and also shows whether snapshots and logs share one directory.
 double size_of_data_files(const server_info& one) {
   const auto& conf = one.configuration;
   const auto data = conf.find("dataDir");
@@ -250,7 +251,7 @@ double size_of_data_files(const server_info& one) {
   return value_of(conf, "dataDirSize").value_or(0) + (are_apart ? value_of(conf, "dataLogSize").value_or(0) : 0);
 }
 
-/// The bundled server tells whether its files pile up. Of other servers, only the size is known.
+/// The bundled server reports whether its files pile up. For other servers, only the size is known.
 void examine_data_files(const server_info& one, diagnosis& found) {
   const double bytes = size_of_data_files(one);
   const auto take = [](double size) { return fmt::format("its snapshots and logs take {:.1f} MB", size / 1e6); };

@@ -17,16 +17,16 @@ namespace {
 
 using std::chrono::milliseconds;
 
-/// Clocks that NTP sets are closer by far.
+/// Clocks that NTP synchronizes differ by far less.
 constexpr std::int64_t clock_tolerance_ms = 1000;
 
-/// When something was done, by our clock.
+/// The interval in which an event happened, by this host's clock.
 struct moment {
   std::int64_t first_ms = 0;
   std::int64_t last_ms = 0;
 };
 
-/// How far a clock is ahead of ours: at least and at most, as it is not known when exactly it was read.
+/// How far a clock is ahead of this host's clock. It is a range, because the exact time of the reading is unknown.
 struct clock_offset {
   std::string server;
   std::int64_t least_ms = 0;
@@ -35,7 +35,7 @@ struct clock_offset {
   clock_offset(std::string whose, std::int64_t shown_ms, const moment& when)
       : server(std::move(whose)), least_ms(shown_ms - when.last_ms), most_ms(shown_ms - when.first_ms) {}
 
-  /// What is certain of it: 0 where it may be right.
+  /// Returns the offset that is certain, or 0 if the clock may be within the tolerance.
   [[nodiscard]] std::int64_t certain_ms() const {
     if (least_ms > clock_tolerance_ms) return least_ms;
     return most_ms < -clock_tolerance_ms ? most_ms : 0;
@@ -59,7 +59,7 @@ session_probe open_probe(const check_context& context, const server_info& server
 
 bool needs_credentials(errc code) { return code == errc::auth_failed || code == errc::session_closed_require_auth; }
 
-/// Several servers that have the same to be said of.
+/// Joins the names of servers that have the same finding.
 std::string names_of(const std::vector<std::string>& servers) { return fmt::format("{}", fmt::join(servers, ", ")); }
 
 void examine_timeouts(const check_context& context, const std::vector<session_probe>& probes, diagnosis& found) {
@@ -110,7 +110,8 @@ void examine_timeouts(const check_context& context, const std::vector<session_pr
   }
 }
 
-/// The clock that nodes' times come from: the leader's. Also shows that writes are answered.
+/// Measures the offset of the leader's clock, from which znodes get their timestamps. This also shows that writes
+/// succeed.
 std::optional<clock_offset> leaders_clock(const check_context& context, client& with, diagnosis& found) {
   const auto& hosts = context.with.servers;
   const auto slash = hosts.find('/');
@@ -153,7 +154,7 @@ void examine_clocks(const std::vector<clock_offset>& clocks, diagnosis& found) {
                        certain > 0 ? "ahead of" : "behind");
   };
   constexpr const char* advice = "synchronize the clocks of all hosts with NTP (see timedatectl or chronyc tracking)";
-  // Where all are wrong in the same way it is ours.
+  // If all servers are off by the same amount, this host's clock is probably the wrong one.
   const auto [least, most] = std::minmax_element(
       clocks.begin(), clocks.end(), [](const auto& a, const auto& b) { return a.certain_ms() < b.certain_ms(); });
   if (wrong == static_cast<std::ptrdiff_t>(clocks.size()) &&
@@ -207,7 +208,7 @@ void examine_sessions(check_context& context, diagnosis& found) {
 
   std::vector<clock_offset> clocks;
   if (auto leader = leaders_clock(context, *any, found)) clocks.push_back(*std::move(leader));
-  // Each server notes by its own clock when our session was opened.
+  // Each server records by its own clock when our session was opened.
   const auto replies = query_servers(context.answering(), {"cons"}, deadline_after(boot_clock::now(), context.timeout));
   std::vector<std::string> untold;
   auto next = replies.begin();

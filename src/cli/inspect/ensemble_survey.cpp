@@ -42,8 +42,8 @@ void set_unexamined(surveyed_server& voter, std::string why) {
   voter.server.addresses.clear();
 }
 
-/// Whether a listed server that is not serving can be a voter that was looked for at another address. The servers may replicate
-/// over a network of their own, which this host need not reach.
+/// Whether a listed server that is not serving may be the same server as a voter that was queried at another address.
+/// The servers may replicate over a separate network, which this host may be unable to reach.
 bool is_down_alike(const surveyed_server& listed, const surveyed_server& voter) {
   if (voter.listed || voter.server.addresses.empty() || listed.state.serves()) return false;
   if (voter.state.status.role == member_role::unreachable && !voter.state.silent) return true;
@@ -170,7 +170,7 @@ class surveyor {
     return entry != nullptr ? entry->client : std::nullopt;
   }
 
-  /// The port on which a server probably serves clients like us, if its configuration does not say.
+  /// Returns the port on which a server probably accepts this client, for a configuration that does not specify it.
   [[nodiscard]] std::optional<std::uint16_t> usual_port() const {
     const auto& all = found_.servers;
     if (const auto own = own_client_address(all.front()); own && all.size() == 1 && !with_.tls) return own->port;
@@ -328,7 +328,8 @@ class surveyor {
     }
   }
 
-  /// A listed server that did not tell its ID is taken for a server of the configuration that was not found elsewhere.
+  /// A listed server that did not report its ID is assumed to be a server of the configuration that was not found
+  /// elsewhere.
   void match_by_elimination() {
     auto& all = found_.servers;
     for (std::size_t i = 0; i < all.size(); ++i) {

@@ -16,7 +16,7 @@ enum class server_relation {
   alias,      ///< It is another name of a server that the survey also contains.
   removed,    ///< Its server ID is not in the configuration. A removed server keeps serving until it is stopped.
   foreign,    ///< It belongs to another ensemble.
-  unmatched,  ///< It did not tell its ID, and every server of the configuration was found elsewhere.
+  unmatched,  ///< It did not report its ID, and every server of the configuration was found elsewhere.
 };
 [[nodiscard]] const char* to_string(server_relation relation) noexcept;
 
@@ -30,13 +30,13 @@ struct surveyed_server {
   bool presumed = false;     ///< Its ID was inferred only from the fact that no other server was left.
   bool in_sync = false;      ///< It could not be examined, but the leader reports that all voters are in sync.
 
-  /// Whether its state says anything about the ensemble or about the clients' server list.
+  /// False for an alias, whose state only repeats that of another entry.
   [[nodiscard]] bool is_distinct() const noexcept { return relation != server_relation::alias; }
   /// A leader keeps the /zookeeper/config of its snapshot, even if its zoo.cfg has been edited since.
   [[nodiscard]] bool may_have_old_config() const noexcept {
     return identity.is_from_znode && state.status.role == testing::member_role::leader;
   }
-  /// Its status for a table. The problem also says if the leader vouches for it.
+  /// Returns its status for a table. The problem text also mentions if the leader reports the server as in sync.
   [[nodiscard]] testing::member_status shown_status() const;
   /// A sentence that says why it is not serving, or why that is not known.
   [[nodiscard]] std::string trouble() const;
@@ -60,13 +60,13 @@ struct ensemble_survey {
   [[nodiscard]] lag_list lags() const;
   /// One line, such as "quorum: all 3 servers are serving; the leader is zk1:2181". See member_verdict().
   [[nodiscard]] std::string verdict(std::string_view label = quorum_label) const;
-  /// A sentence that says how the server list is wrong about `server`. Empty if it is not.
+  /// Returns a sentence that explains the mismatch between the server list and the ensemble for `server`, or "".
   [[nodiscard]] std::string list_note(const surveyed_server& server) const;
   /// All list notes, and the reason if the list could not be compared with the membership.
   [[nodiscard]] std::vector<std::string> notes() const;
   /// The distinct servers of this ensemble that are serving, including removed ones.
   [[nodiscard]] std::vector<known_server> serving() const;
-  /// The same servers, and those that have responded without telling their role. They may answer other commands.
+  /// The same servers, and those that have responded without reporting their role. They may answer other commands.
   [[nodiscard]] std::vector<known_server> reachable() const;
   /// What a command misses if it queries only the reachable servers, as one sentence for each cause.
   [[nodiscard]] std::vector<std::string> gaps() const;

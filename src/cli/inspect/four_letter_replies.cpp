@@ -13,7 +13,7 @@ namespace {
 
 using testing::member_role;
 
-/// Takes what stands before `mark` off, and the mark.
+/// Removes the text up to and including the first `mark`, and returns it without the mark.
 std::string_view take_up_to(std::string_view& text, char mark) {
   const auto end = text.find(mark);
   const auto taken = text.substr(0, end);
@@ -23,7 +23,8 @@ std::string_view take_up_to(std::string_view& text, char mark) {
 
 std::string_view without_blanks(std::string_view text) { return detail::trim(text, " \t\r"); }
 
-/// "Mon Dec 21 01:43:26 UTC 2026", as Java has it, as "2026-12-21T01:43:26Z"; other zones as they are.
+/// Converts a Java date such as "Mon Dec 21 01:43:26 UTC 2026" to "2026-12-21T01:43:26Z". A date in another zone is
+/// returned unchanged.
 std::string readable_date(std::string_view date) {
   std::string given(date);
   std::tm broken{};
@@ -33,7 +34,7 @@ std::string readable_date(std::string_view date) {
   return text.substr(0, text.find('.')) + "Z";
 }
 
-/// "0/1.8095/17"
+/// Parses the minimum, average and maximum latency, as in "0/1.8095/17".
 void read_latencies(std::string_view text, server_state& into) {
   take_up_to(text, '/');
   into.average_ms = parse_number<double>(take_up_to(text, '/'));
@@ -90,7 +91,7 @@ std::optional<double> value_of(const named_values& values, std::string_view name
 }
 
 std::vector<client_connection> read_connections(std::string_view cons) {
-  constexpr std::int64_t year_2001_ms = 978'307'200'000;  // below: milliseconds since some start
+  constexpr std::int64_t year_2001_ms = 978'307'200'000;  // Smaller values come from a monotonic clock.
   std::vector<client_connection> found;
   while (!cons.empty()) {
     // " /10.0.0.7:41234[1](queued=0,recved=8,sent=8,sid=0x2000...,lop=PING,est=1797817386291,to=20000,...)"
@@ -101,7 +102,7 @@ std::vector<client_connection> read_connections(std::string_view cons) {
     client_connection one;
     auto client = line.substr(0, open);
     if (client.ends_with(']')) client = client.substr(0, client.rfind('['));
-    one.client = client.substr(client.rfind('/') + 1);  // a name may stand before the slash
+    one.client = client.substr(client.rfind('/') + 1);  // a host name may precede the slash
     auto fields = line.substr(open + 1, line.size() - open - 2);
     while (!fields.empty()) {
       auto value = take_up_to(fields, ',');

@@ -22,7 +22,7 @@ namespace zkr::cli {
   return text + '"';
 }
 
-/// Collects gauges. The format requires that all samples of a metric stand together.
+/// Collects gauges. The format requires that all samples of a metric are adjacent.
 class gauge_list {
  public:
   template <typename Number>

@@ -12,7 +12,7 @@
 namespace zkr::cli {
 namespace {
 
-/// The servers behind a name.
+/// Returns the servers that a name resolves to.
 std::vector<known_server> servers_of(const transport::server_name& named, const std::vector<std::string>& addresses) {
   const auto is_v6 = [](const std::string& one) { return one.find(':') != std::string::npos; };
   std::vector<std::string> v4;

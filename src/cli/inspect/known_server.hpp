@@ -17,11 +17,11 @@ using testing::four_letter_reply;
 
 /// A server to query.
 struct known_server {
-  std::string name;  ///< "zk1:2181", as it is shown.
+  std::string name;  ///< The name for output, such as "zk1:2181".
   std::uint16_t port = transport::default_port;
   std::vector<std::string> addresses = {};  ///< Numeric; to be tried in this order.
-  std::string problem = {};                 ///< Why there are none.
-  std::size_t entry = 0;                    ///< Which of the names it was found by.
+  std::string problem = {};                 ///< Why `addresses` is empty.
+  std::size_t entry = 0;                    ///< The index of its name in the server list.
   std::string host = {};  ///< The name or address in the server list. The server's certificate must match it.
   std::shared_ptr<testing::query_tls> tls = nullptr;  ///< Set if the client connects with TLS.
   duration lookup_time = {};      ///< How long find_servers() waited for this name and those before it.
@@ -37,10 +37,10 @@ inline constexpr duration default_query_timeout = std::chrono::seconds(2);
 
 [[nodiscard]] std::string shown_name(const transport::server_name& server);
 
-/// Looks the names up, all at once. A name with several addresses of one family, as those of headless services in Kubernetes
-/// have, stands for as many servers. The servers are later queried with the TLS settings in `with`.
+/// Resolves all names in parallel. A name with several addresses of one family, such as that of a headless service in
+/// Kubernetes, yields one server for each address. The servers are later queried with the TLS settings in `with`.
 ///
-/// @par Blocking  until `until` at most, however long a lookup takes. A slow lookup uses up this deadline, so give the
+/// @par Blocking  Returns by `until`, however long a lookup takes. A slow lookup uses up this deadline, so give the
 ///                queries that follow a new one.
 [[nodiscard]] std::vector<known_server> find_servers(const connection_settings& with,
                                                      const std::vector<transport::server_name>& named,
@@ -51,7 +51,7 @@ inline constexpr duration default_query_timeout = std::chrono::seconds(2);
                                                                         const std::vector<std::string_view>& commands,
                                                                         time_point until);
 
-/// "zk1,zk2:2182/chroot" without its chroot.
+/// Parses a server list such as "zk1,zk2:2182/chroot", and ignores its chroot.
 ///
 /// @par Errors  invalid_argument: the message quotes the entry and says what is wrong with it.
 [[nodiscard]] result<std::vector<transport::server_name>> servers_in(std::string_view hosts);

@@ -25,12 +25,13 @@ bool serves(const member_status& member) {
          member.role == member_role::observer || member.role == member_role::standalone;
 }
 
-/// Transactions that a member has to apply yet; unset where nobody leads it.
+/// Returns the number of transactions that a server has yet to apply. It is unset unless the server follows a known
+/// leader.
 std::optional<std::int64_t> lag_of(const member_status& member, const std::vector<member_status>& all,
                                    const quorum_status& together) {
   if (!together.leader || !serves(member) || &member == &all[*together.leader]) return std::nullopt;
   const member_status& leader = all[*together.leader];
-  // Who follows has all of the epochs before.
+  // A follower has all transactions of the earlier epochs.
   const bool same_epoch = member.zxid >> 32U == leader.zxid >> 32U;
   const std::int64_t applied = same_epoch ? member.zxid & counter_mask : 0;
   return std::max<std::int64_t>(0, (leader.zxid & counter_mask) - applied);
@@ -43,7 +44,7 @@ std::size_t unexamined_voters(const std::vector<member_status>& members) {
 
 std::string verdict(const std::vector<member_status>& members, const quorum_status& together, bool knows_voters,
                     std::string_view label) {
-  // Observers have no vote: with or without them, the service goes on.
+  // Observers have no vote, so they do not count towards the quorum.
   const auto needed = together.voters / 2 + 1;
   const char* const who = together.voters == members.size() ? "servers" : "voters";
   if (stray_standalone(members) != nullptr) return "not an ensemble: the list includes a standalone server";

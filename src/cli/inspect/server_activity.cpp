@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::size_t commands_per_query = 3;
 
-/// The sum of two figures of mntr, as of reads and updates.
+/// Returns the sum of two metrics of mntr, such as those for reads and for updates.
 std::optional<double> sum(const named_values& of, std::string_view one, std::string_view other) {
   const auto a = value_of(of, one);
   const auto b = value_of(of, other);
@@ -29,7 +29,7 @@ std::string shown(const std::optional<Number>& value) {
   return value ? fmt::format("{}", *value) : "-";
 }
 
-/// That of the requests of now, or of all since the start.
+/// Returns the recent latency, or else the average since the start, marked with "~".
 std::string latency_of(const server_activity& one) {
   if (one.latency_ms) return fmt::format("{:.1f}", *one.latency_ms);
   return one.now.average_ms ? fmt::format("~{:.1f}", *one.now.average_ms) : "-";
@@ -123,9 +123,9 @@ bool activity_follower::take_in() {
     }
   }
   const double span = before_ ? seconds(current.at - before_->at) : 0;
-  // A server that was started anew counts from 0.
+  // A restarted server counts from 0 again.
   if (span > 0 && current.received && before_->received && *current.received >= *before_->received) {
-    // Apache's server counts these words, too.
+    // Apache's server also counts our four-letter commands as requests.
     const auto& srvr = replies[0].text;
     const bool counts_words = srvr.find("-zkrecipes") == std::string::npos && !testing::is_from_keeper(srvr);
     const auto ours = static_cast<std::int64_t>(counts_words ? commands_per_query : 0);

@@ -11,21 +11,21 @@
 
 namespace zkr::cli {
 
-/// What a server was doing between its last two answers.
+/// A server's activity between its last two replies.
 struct server_activity {
   server_state now;
-  std::optional<double> requests;    ///< A second.
-  std::optional<double> latency_ms;  ///< Of the requests of that time; unset where the server does not tell.
+  std::optional<double> requests;    ///< Requests per second.
+  std::optional<double> latency_ms;  ///< The average in this interval. Unset if the server does not report it.
   std::optional<double> watches;
   bool tells_connections = false;
   struct client {
     client_connection connection;
-    double requests = 0;  ///< A second.
+    double requests = 0;  ///< Requests per second.
   };
   std::vector<client> clients;
 };
 
-/// Asks one server again and again, and compares.
+/// Polls one server, and computes rates from consecutive samples.
 class activity_follower {
  public:
   explicit activity_follower(const surveyed_server& surveyed)
@@ -33,11 +33,11 @@ class activity_follower {
     last_.now = surveyed.state;
   }
 
-  /// The next question. Where the last one has no answer yet, it goes on.
+  /// Starts the next query, unless the previous one is still in flight.
   void ask_again(time_point until);
-  /// Unset: has nothing to ask at present.
+  /// Returns the query in flight, or null.
   [[nodiscard]] four_letter_query* asking() { return asking_ ? &*asking_ : nullptr; }
-  /// Takes in the answers where they are there. @return whether they are.
+  /// Processes the replies if they have arrived. @return whether they have.
   bool take_in();
 
   [[nodiscard]] const known_server& server() const noexcept { return server_; }
@@ -47,13 +47,13 @@ class activity_follower {
   struct sample {
     time_point at{};
     std::optional<std::int64_t> received = std::nullopt;
-    std::optional<double> spent_ms = std::nullopt;  ///< On all requests since the start.
-    std::optional<double> finished = std::nullopt;  ///< Their number.
+    std::optional<double> spent_ms = std::nullopt;  ///< The total latency of all requests since the start.
+    std::optional<double> finished = std::nullopt;  ///< The number of those requests.
     std::map<std::pair<std::int64_t, std::string>, std::int64_t> connections =
-        {};  ///< Received, by session and client.
+        {};  ///< Requests received, by session and client.
   };
 
-  /// Looks its name up again: a server that was started anew may have another address.
+  /// Resolves the name again, because a restarted server may have a new address.
   void look_up_again();
 
   known_server server_;
@@ -64,7 +64,7 @@ class activity_follower {
   server_activity last_;
 };
 
-/// All servers as text: a table of them, and below it one of the busiest clients.
+/// Returns a table of the servers, followed by a table of the busiest clients.
 /// @param survey  The membership. Its servers correspond to `servers`, whose states replace theirs.
 /// @param lines   The maximum number of lines.
 [[nodiscard]] std::string activity_text(ensemble_survey survey, const std::vector<server_activity>& servers,

@@ -99,7 +99,8 @@ std::vector<server_identity> identify_servers(const connection_settings& with, c
 
 std::string session_address(const connection_settings& with, const known_server& server) {
   if (with.tls || with.kerberos || server.addresses.empty()) return shown_name({server.host, server.port});
-  // The client neither waits for the name a second time, nor for an address that drops its packets.
+  // With a numeric address, the client does not resolve the name again, and does not wait for an address that drops
+  // packets.
   return shown_name({server.addresses.front(), server.port});
 }
 

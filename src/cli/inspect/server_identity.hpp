@@ -10,7 +10,7 @@
 
 namespace zkr::cli {
 
-/// What a server says about itself and about the membership of its ensemble.
+/// What a server reports about itself and about the membership of its ensemble.
 struct server_identity {
   std::optional<std::int64_t> id;   ///< Its server ID (myid).
   detail::published_config config;  ///< Has no servers if it publishes no membership, or if `problem` is set.
@@ -22,7 +22,7 @@ struct server_identity {
 /// Parses the reply to conf.
 [[nodiscard]] server_identity identity_in(std::string_view conf);
 
-/// Asks all servers at once with conf. If that does not tell the membership, as with the default whitelist, opens a
+/// Asks all servers at once with conf. If that does not return the membership, as with the default whitelist, opens a
 /// session with the client's credentials and reads /zookeeper/config. Each of the two steps takes at most `timeout`.
 [[nodiscard]] std::vector<server_identity> identify_servers(const connection_settings& with,
                                                             const std::vector<known_server>& servers, duration timeout);
@@ -31,7 +31,8 @@ struct server_identity {
 /// Kerberos need that name, so the entry can also lead to one of the others.
 [[nodiscard]] std::string session_address(const connection_settings& with, const known_server& server);
 
-/// A client that needs the host names tries their addresses in any order. This leaves it time for one that works.
+/// With TLS or Kerberos, the client needs the host names, and tries their addresses in any order. This shortens the
+/// handshake timeout, so that `count` dead addresses leave time for one that works.
 void allow_for_dead_addresses(client_options& options, std::size_t count, duration timeout);
 
 /// The options for a short session with `server`, without the chroot.

@@ -60,7 +60,7 @@ session_survey survey_sessions(const std::vector<known_server>& servers, time_po
       survey.told = true;
       for (auto& one : read_connections(cons.text)) {
         auto& known = by_id[one.session];
-        // A client that has moved may stand at its former server for a moment.
+        // A client that has moved may still be listed by its previous server for a moment.
         if (known.id != 0 && known.connection.since_ms > one.since_ms) continue;
         known.id = one.session;
         known.server = name;

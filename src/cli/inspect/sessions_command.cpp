@@ -12,7 +12,7 @@
 #include "cli/inspect/operator_commands.hpp"
 #include "cli/inspect/session_survey.hpp"
 
-// `zkr sessions`: who is connected.
+// `zkr sessions` lists the sessions and their clients.
 namespace zkr::cli {
 namespace {
 

@@ -19,7 +19,7 @@
 namespace zkr::cli {
 namespace {
 
-constexpr std::string_view other_screen = "\x1b[?1049h\x1b[?25l";  // and no cursor
+constexpr std::string_view other_screen = "\x1b[?1049h\x1b[?25l";  // also hides the cursor
 constexpr std::string_view own_screen = "\x1b[?25h\x1b[?1049l";
 
 }  // namespace
@@ -36,8 +36,8 @@ terminal_screen::terminal_screen() {
     const pid_t us = ::getpgrp();
     keeper_ = ::fork();
     if (keeper_ == 0) {
-      // Calls only what a child of a process with several threads may. Signals stay blocked, and those of the terminal go
-      // to another group: it ends after us.
+      // Only async-signal-safe calls are allowed here, because the parent may have threads. Signals stay blocked, and
+      // the keeper has its own process group, which the terminal's signals do not reach. So it outlives the parent.
       ::setpgid(0, 0);
       ::close(ends[1]);
       ::signal(SIGTTOU, SIG_IGN);
@@ -48,7 +48,7 @@ terminal_screen::terminal_screen() {
       } while (got < 0 && errno == EINTR);
       if (got == 0) {
         detail::write_all(STDOUT_FILENO, own_screen);
-        // A shell that has its terminal back already has set it as it wants.
+        // If the shell has already taken the terminal back, it has applied its own settings.
         if (::tcgetpgrp(STDOUT_FILENO) == us) ::tcsetattr(STDOUT_FILENO, TCSADRAIN, &before_);
       }
       ::_exit(0);
@@ -78,7 +78,7 @@ void terminal_screen::take() const {
 
 void terminal_screen::give_back() const {
   detail::write_all(STDOUT_FILENO, own_screen);
-  ::tcsetattr(STDOUT_FILENO, TCSAFLUSH, &before_);  // keys that nobody has read are not for the shell
+  ::tcsetattr(STDOUT_FILENO, TCSAFLUSH, &before_);  // discards unread keys, which are not meant for the shell
 }
 
 void terminal_screen::stop_here() {
@@ -101,7 +101,7 @@ bool terminal_screen::show(const std::string& text) const {
   std::size_t row = 0;
   for (; row < rows && !rest.empty(); ++row) {
     const auto end = rest.find('\n');
-    // Cleared before it is written: behind a line as wide as the window that would take its last character.
+    // Clear the row before writing it. After a line as wide as the window, clearing would erase its last character.
     frame += row == 0 ? "\x1b[K" : "\r\n\x1b[K";
     const auto lines_left = std::count(rest.begin(), rest.end(), '\n');
     if (row >= 5 && row + 1 == rows && lines_left > 1) {  // A tiny window cannot spare a row.

@@ -14,11 +14,11 @@
 
 namespace zkr::cli {
 
-/// The terminal's other screen, without cursor, echo and line editing, for as long as this object lives. A small process
-/// gives the terminal back where this one is killed.
+/// Switches to the terminal's alternate screen, without cursor, echo and line editing, for the lifetime of this object.
+/// A small child process, the keeper, restores the terminal if this process is killed.
 class terminal_screen {
  public:
-  /// Whether standard output is a terminal that can do that.
+  /// Whether standard output is a terminal that supports this.
   [[nodiscard]] static bool available();
 
   terminal_screen();
@@ -26,14 +26,14 @@ class terminal_screen {
   terminal_screen& operator=(const terminal_screen&) = delete;
   ~terminal_screen();
 
-  /// Gives the terminal back, stops the process as Ctrl-Z does, and takes it again when the process goes on.
+  /// Restores the terminal, and stops the process as Ctrl-Z does. Switches back when the process is continued.
   void stop_here();
 
   struct extent {
     std::size_t columns;
     std::size_t rows;
   };
-  /// As large as the window is now.
+  /// Returns the current size of the window.
   [[nodiscard]] static extent size();
   /// Shows as much of the text as the window has rows for. Long lines are wrapped.
   /// @return whether the terminal is still there.
@@ -44,7 +44,8 @@ class terminal_screen {
   void give_back() const;
 
   termios before_{};
-  detail::descriptor keeper_end_;  ///< Of a pipe: the keeper reads its end.
+  /// The write end of a pipe. The keeper exits when it reads a byte, and restores the terminal at EOF.
+  detail::descriptor keeper_end_;
   pid_t keeper_ = -1;
 };
 

@@ -14,7 +14,7 @@
 #include "cli/inspect/server_activity.hpp"
 #include "cli/inspect/terminal_screen.hpp"
 
-// `zkr top`: what servers and clients are doing, live.
+// `zkr top` shows the live activity of servers and clients.
 namespace zkr::cli {
 namespace {
 
@@ -35,10 +35,10 @@ Examples:
 struct top_request {
   std::string hosts;
   duration interval = std::chrono::seconds(1);
-  std::size_t count = 0;  ///< 0: without end.
+  std::size_t count = 0;  ///< The number of reports, or 0 for no limit.
 };
 
-/// Lines of a block that is no screen.
+/// The number of lines in a report that is printed instead of shown full-screen.
 constexpr std::size_t block_lines = 24;
 /// The time between two comparisons of the server list with the ensemble's configuration.
 constexpr duration survey_interval = std::chrono::seconds(30);
@@ -55,7 +55,7 @@ class top {
     next_ = boot_clock::now();
     while (true) {
       if (boot_clock::now() >= next_) {
-        if (!shown_ && !show()) return exit_status::failure;  // somebody has not answered: the others are not held up
+        if (!shown_ && !show()) return exit_status::failure;  // do not wait for a server that is late
         if (done()) return exit_status::ok;
         refresh_membership();
         for (auto& one : followers_) one.ask_again(boot_clock::now() + timeout_);
@@ -103,12 +103,12 @@ class top {
     }
     if (!surveying_.valid() || surveying_.wait_for(duration::zero()) != std::future_status::ready) return;
     auto survey = surveying_.get();
-    // During an outage no server tells the membership, so the last known one stays.
+    // During an outage no server reports the membership, so the last known one stays.
     const bool forgets = survey.config.servers.empty() && !survey_.config.servers.empty();
     follow(forgets ? survey_ : std::move(survey));
   }
 
-  /// Until something happens. @return the exit status, if that was the end.
+  /// Waits for the next event. @return the exit status, if the command has to end.
   std::optional<int> wait() {
     std::vector<pollfd> awaited;
     auto until = next_;
@@ -124,7 +124,7 @@ class top {
     if (rounds_ == 0) return true;
     shown_ = true;
     if (display_.screen) return display_.screen->show(text(terminal_screen::size().rows));
-    if (rounds_ == 1) return true;  // what is a second takes two answers
+    if (rounds_ == 1) return true;  // a rate needs two samples
     ++blocks_;
     return print_raw((blocks_ == 1 ? "" : "\n") + text(block_lines)) == exit_status::ok;
   }
@@ -144,10 +144,10 @@ class top {
   std::future<ensemble_survey> surveying_;
   time_point next_survey_{};
   std::vector<activity_follower> followers_;  ///< One for each server of `survey_`.
-  time_point next_{};                         ///< When they are asked again.
-  std::size_t rounds_ = 0;                    ///< Of questions.
-  std::size_t blocks_ = 0;                    ///< That were printed.
-  bool shown_ = true;                         ///< What this round has brought.
+  time_point next_{};                         ///< When the next round of queries starts.
+  std::size_t rounds_ = 0;                    ///< The number of rounds of queries.
+  std::size_t blocks_ = 0;                    ///< The number of reports printed.
+  bool shown_ = true;                         ///< The results of this round have been shown.
 };
 
 int run_top(const connection_settings& with, const top_request& asked) {

@@ -7,7 +7,7 @@
 #include "cli/common/text.hpp"
 #include "cli/nodes/tree_acl.hpp"
 
-// Who may do what, and who we are.
+// The commands for ACLs and for this client's identities.
 namespace zkr::cli {
 namespace {
 

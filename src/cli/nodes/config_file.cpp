@@ -190,7 +190,7 @@ result<config_file> read_dotenv_config(std::string_view text) {
 }
 
 /// Almost any text is a valid properties file, so this rejects lines that are valid but evidently of another format.
-/// @param is_guess  nothing but the content says that the file has this format. Then it must also be unambiguous.
+/// @param is_guess  The format was guessed from the content alone. The file must then also be unambiguous.
 result<config_file> read_properties_config(std::string_view text, bool is_guess) {
   backend::properties parsed = backend::parse_properties(text, backend::property_spaces::kept);
   if (parsed.bad) return error_in_line(static_cast<std::size_t>(parsed.bad->line), parsed.bad->what);

@@ -13,7 +13,7 @@ enum class config_format { detect, lines, properties, env, json };
 
 struct config_file {
   config_content content;
-  /// Where the result may differ from what the author meant; at most one of each kind.
+  /// Warnings that the result may differ from what the author meant; at most one of each kind.
   std::vector<std::string> warnings;
   /// The first of the warnings that does not merely describe a rule of the format, or "".
   std::string doubt = {};
@@ -29,7 +29,7 @@ struct config_file {
 [[nodiscard]] result<config_file> parse_config_file(std::string_view text, config_format format);
 
 /// Like `parse_config_file`, but takes the format from the file's name if that indicates one. The user has not
-/// confirmed the format, so a doubt is an error.
+/// confirmed the format, so a `config_file::doubt` is an error.
 [[nodiscard]] result<config_file> parse_named_config_file(std::string_view text, std::string_view name);
 
 }  // namespace zkr::cli

@@ -21,7 +21,7 @@ std::string text_of(const config_difference& change, config_form how) {
   return fmt::format("{} {}{}\n", change.before ? '~' : '+', printable(change.key), value);
 }
 
-/// Prints what a view says that the one before has not said.
+/// Prints the differences between each view and the previous one.
 class config_printer {
  public:
   explicit config_printer(config_form how) : how_(how) {}
@@ -55,7 +55,7 @@ class config_printer {
   std::uint64_t shown_ = 0;
   config_content content_;
   errc problem_ = errc::ok;
-  bool old_ = false;  ///< There was something, and it may be outdated.
+  bool old_ = false;  ///< A configuration was loaded, and it may be stale.
 };
 
 }  // namespace

@@ -21,7 +21,7 @@
 namespace zkr::cli {
 namespace {
 
-/// A node's data: from the command line, from a file, or none.
+/// The source of a znode's data: the command line, a file, or neither.
 struct data_source {
   std::string text;
   std::string file;  ///< "-": standard input.
@@ -55,7 +55,7 @@ std::optional<create_mode> parse_mode(const create_arguments& given) {
   return std::nullopt;
 }
 
-/// What is wrong with the arguments as a whole; empty where nothing is.
+/// Checks the arguments in combination. Returns the error message, or "" if they are valid.
 std::string check(const create_arguments& given) {
   const auto mode = parse_mode(given);
   if (!mode) return "--mode must be persistent, sequential, container or ttl, not '" + printable(given.mode) + "'";
@@ -117,7 +117,8 @@ void add_create(CLI::App& app, command_line& line) {
   });
 }
 
-/// An empty pipe usually means that its producer has failed, so it may only replace empty data. Sets `version` to that data's.
+/// An empty pipe usually means that its producer has failed, so it may only replace empty data. If `version` is
+/// `any_version`, it is set to the version that was checked.
 int reject_empty_pipe(client& with, const std::string& path, std::int32_t& version) {
   const auto stat = with.exists(path);
   if (!stat) return complain(stat.error());
@@ -208,7 +209,8 @@ std::vector<std::string> paths_not_in_use(reliance_check& users, client& with, c
   return unused;
 }
 
-/// Children before their parents, however they are named, and each that can be removed.
+/// Deletes children before their parents, in whatever order they were given. It continues after a path that cannot be
+/// deleted.
 int remove(const connection_settings& settings, client& with, removal_arguments given) {
   std::sort(given.paths.begin(), given.paths.end(), [](const auto& a, const auto& b) { return comes_before(b, a); });
   int status = exit_status::ok;
@@ -228,7 +230,7 @@ int remove(const connection_settings& settings, client& with, removal_arguments 
       const auto done = trees.done();
       if (given.force && code_of(removed) == errc::no_node && removed.error().path() == path) continue;
       const auto contains_path = [&path](const auto& other) { return other != path && is_at_or_below(path, other); };
-      // A part of a recipe goes with the whole, which comes later.
+      // A part of a recipe is deleted with the whole recipe, whose path comes later.
       if (code_of(removed) == errc::invalid_state && std::ranges::any_of(given.paths, contains_path)) continue;
       if (!removed) {
         status = complain(removed.error(),

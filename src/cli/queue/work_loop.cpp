@@ -34,7 +34,7 @@ class work_loop final : public command_loop {
   /// After this many checks it calls try_take() once, which does the work of a paused sweeper, and fails at a full quota.
   static constexpr int polls_per_try = 10;
 
-  /// A take of --until-empty.
+  /// The state of a pending take() with --until-empty.
   struct polled_take {
     std::stop_source cancel;
     int polls = 0;
@@ -216,7 +216,7 @@ class work_loop final : public command_loop {
   }
 
   void on_background_error(const error& problem) override {
-    // on_given_up() says that of this worker's own task.
+    // on_given_up() already reports it if this worker's own task becomes a dead letter.
     const bool is_own_dead_letter = storing_ && problem.code() == errc::cancelled &&
                                     problem.detail().starts_with(fmt::format("task {} ", attempt_->task.id()));
     if (!is_own_dead_letter) command_loop::on_background_error(problem);

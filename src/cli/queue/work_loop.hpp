@@ -16,7 +16,7 @@ struct work_settings {
   work_queue_options queue;
   std::optional<std::uint64_t> most_tasks;  ///< Exit after this many runs of the command.
   bool until_empty = false;
-  std::optional<int> reject_status;  ///< The command's exit status that makes a dead letter at once.
+  std::optional<int> reject_status;  ///< The command's exit status that moves the task to the dead letters at once.
   std::vector<std::string> command;
 };
 

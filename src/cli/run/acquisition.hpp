@@ -18,10 +18,10 @@ namespace zkr::cli {
 struct blockers {
   std::string directory = {};                                 ///< Where their znodes or reservations are.
   std::function<bool(std::string_view znode)> includes = {};  ///< If it is empty, the call waits for every holder.
-  std::int32_t permits = 1;                                   ///< It waits if there are this many.
+  std::int32_t permits = 1;                                   ///< The call waits if there are this many holders.
 };
 
-/// Whether such holders run this process as a part of their COMMAND, so that the call would never end.
+/// Whether this process is part of the COMMAND of such holders, so that the call would deadlock.
 [[nodiscard]] bool waits_for_itself(operations on, const blockers& others, const call_options& wait);
 [[nodiscard]] bool is_step_of(std::string_view znode, const std::string& id);
 
@@ -32,9 +32,9 @@ struct acquisition {
                      call_options wait)>
       start;
   acl_use access;                  ///< What the recipe needs from --acl.
-  std::string_view resource_name;  ///< "... PATH was lost"
-  std::string_view waiting;        ///< "ID ... PATH"
-  std::string_view holding;        ///< "ID ..., fencing token N" and "ID no longer ..."
+  std::string_view resource_name;  ///< For the message "<resource_name> PATH was lost".
+  std::string_view waiting;        ///< For the message "ID <waiting> PATH".
+  std::string_view holding;        ///< For "ID <holding>, fencing token N" and "ID no longer <holding>".
   holder_place place = holder_place::queue;
   bool checks_left_paths = true;  ///< See check_for_left_paths().
   blockers blocked_by = {};

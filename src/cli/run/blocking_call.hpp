@@ -8,7 +8,7 @@
 
 namespace zkr::cli {
 
-/// Makes one blocking call on a thread, while the loop handles signals, and says what the tool is waiting for.
+/// Makes one blocking call on a thread, while the loop handles signals, and reports what the tool is waiting for.
 class blocking_call final : public command_loop {
  public:
   /// Returns the tool's exit status.

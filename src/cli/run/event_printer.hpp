@@ -17,8 +17,9 @@ enum class end_reason {
 
 /// Prints the events of an election or a lock, as text or as JSON lines (see docs/tool/tool_run.md).
 ///
-/// The tool and its command rely on a renewal only after its line has been printed. A line that the reader has not taken
-/// by the announced end of the lease counts as a failed write, because nobody can work under the grant any more.
+/// The tool and its command rely on a renewal only after its line has been printed. If the reader has not consumed a
+/// line by the announced end of the lease, the write counts as failed, because no process may work under the grant any
+/// more.
 class event_printer {
  public:
   enum class style { silent, text, events };

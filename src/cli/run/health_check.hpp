@@ -29,11 +29,11 @@ struct health_check_settings {
 void add_check_options(CLI::App& command, health_check_settings& check, const std::string& meaning,
                        const std::string& giving_up);
 
-/// Runs the command of --check again and again, and keeps the verdict.
+/// Runs the command of --check periodically, and tracks whether the process is healthy.
 ///
 /// A process is active while it leads or is registered. It then stays healthy through a few failures, because giving up
-/// interrupts its work. Otherwise it is healthy only if its latest check has passed, because it could become active at any
-/// moment.
+/// interrupts its work. Otherwise it is healthy only if its latest check has passed, because it could become active at
+/// any moment.
 class health_check {
  public:
   /// @param consequence  follows "so" in the message about a failed check.

@@ -12,7 +12,8 @@
 namespace zkr::cli {
 namespace {
 
-/// An application's own znode usually has data, and an older one has lost children.
+/// Whether a znode seems to have been created for this lock. An application's own znode usually has data, and an older
+/// znode has had children deleted.
 bool looks_new(const stat_t& stat) { return stat.data_length == 0 && stat.cversion == stat.num_children; }
 
 bool is_first_contender(std::string_view path) {

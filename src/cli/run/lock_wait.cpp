@@ -18,14 +18,15 @@ std::optional<duration> span_or_seconds(const std::string& text) {
   return parse_duration(text.substr(0, point) + fraction + "ns");
 }
 
-/// --try, --wait and --timeout all limit the wait. A typed option beats a default, and otherwise the first of them wins.
+/// --try, --wait and --timeout all limit the wait. A typed option overrides a default. Otherwise they take precedence
+/// in this order.
 void resolve_wait_limit(wait_options& settings, const command_line& line) {
   auto& wait = settings.lock_wait;
   if (settings.only_try && (line.is_typed("--try") || !line.is_typed("--wait"))) {
     if (wait > duration::zero()) line.warn_of_no_effect({"--wait"}, "with --try");
     wait = duration::zero();
   }
-  if (wait <= duration::zero()) return;  // Beside a limit of 0, --timeout limits the wait for the server.
+  if (wait <= duration::zero()) return;  // With a limit of 0, --timeout limits the wait for the server.
   if (line.is_typed("--wait")) return line.warn_of_no_effect({"--timeout"}, "with a --wait above 0");
   if (line.is_typed("--timeout")) wait.reset();
 }

@@ -70,7 +70,7 @@ class register_loop final : public command_loop {
   }
 
   register_settings settings_;               ///< begin() completes its ACL.
-  std::optional<service_instance> service_;  ///< From begin() on, it has the ID for all of its registrations.
+  std::optional<service_instance> service_;  ///< From begin() on, it has the ID that all of its registrations use.
   std::string node_;                         ///< The path of the znode. begin() sets it.
   std::optional<health_check> check_;
   std::optional<std::stop_source> attempt_;   ///< It is set while a registration is pending.
@@ -222,7 +222,8 @@ void register_loop::on_stop(int signal) {
     status_ = has_registered_ ? exit_status::ok : exit_status::not_elected;
     return;
   }
-  // A service that is finishing its requests must get no new ones. An outage must not delay its signal.
+  // Deregister first, so that a service that is draining its requests gets no new ones. The wait is limited, so that an
+  // outage does not delay the signal to the command.
   if (service_ || check_) {
     if (registered_.status().presence == presence::present) {
       watching_ = {};
@@ -254,7 +255,8 @@ int register_loop::report_not_acquired(const error& why) const {
   }
 }
 
-/// With a command, standard output belongs to the command, so the line goes to standard error, if it is a warning or with --verbose.
+/// With a command, standard output belongs to the command. The line then goes to standard error, and only if it is a
+/// warning or --verbose is given.
 void register_loop::print_status(const std::string& line, bool is_warning) {
   if (command_ == nullptr) {
     output_works_ = output_works_ && print_line(printable(line));

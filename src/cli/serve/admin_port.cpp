@@ -40,14 +40,15 @@ struct admin_port {
     return {.body = command(name, from)};
   }
 
-  // "" where it names none.
+  // Returns the name of the command in the request's path, or "" if there is none.
   std::string command_of(const http_request& from) const {
     const std::string before = where.command_url + "/";
     return from.path.starts_with(before) ? from.path.substr(before.size()) : std::string();
   }
   static bool is_restore(const std::string& name) { return name == "restore" || name == "rest"; }
 
-  // Only the superuser gets all data. The messages begin as Apache's do.
+  // Returns an error response unless `command` is enabled and the caller is the superuser. The messages start like
+  // Apache's.
   std::optional<http_answer> refusal(const http_request& from, const std::string& command) const {
     const auto refused = [&command](int status, const char* why) {
       http_answer made = say(nlohmann::ordered_json{{"command", command}, {"error", why}});
@@ -71,7 +72,7 @@ struct admin_port {
 
   http_answer snapshot(const http_request& from) const {
     if (auto refused = refusal(from, "snapshot")) return *std::move(refused);
-    // It holds that one, and maybe some more.
+    // The snapshot includes this zxid, and possibly later ones.
     const std::int64_t zxid = zookeeper.statistics().last_zxid;
     http_answer made{.type = "application/octet-stream", .body = zookeeper.snapshot()};
     made.headers["last_zxid"] = fmt::format("{:#x}", zxid);
@@ -94,7 +95,7 @@ struct admin_port {
            "\n";
   }
 
-  // As Apache's page.
+  // Returns the same list of commands as Apache's index page.
   std::string list() const {
     std::string page;
     for (const std::string& name : server::admin_commands()) {

@@ -22,7 +22,7 @@
 #include "core/atomic_file.hpp"
 #include "ensemble/ensemble_member.hpp"
 
-// `zkr ensemble`: Apache ZooKeeper servers of this machine.
+// `zkr ensemble` manages Apache ZooKeeper servers on this host.
 namespace zkr::cli {
 namespace {
 
@@ -58,7 +58,7 @@ int usage(const std::string& problem, const char* command) {
   return exit_with(exit_status::usage, "{}; see zkr {} --help", printable(problem), command);
 }
 
-/// What the command line says of an ensemble.
+/// The options of `zkr ensemble`.
 struct ensemble_request {
   std::string folder = ".";
   std::string installation;
@@ -67,7 +67,7 @@ struct ensemble_request {
   int quorum_port = 2888;
   int election_port = 3888;
   std::optional<duration> tick_time;
-  std::size_t member = 0;  ///< 0: all of them.
+  std::size_t member = 0;  ///< The number of a server, or 0 for all.
   bool json = false;
   bool tls = false;
   bool is_new = false;
@@ -156,7 +156,7 @@ int init(const ensemble_request& asked) {
   return print_after_change(text, "the servers' files were created in " + asked.folder);
 }
 
-/// The members. Unset: standard error says why.
+/// Returns the members. On failure, it prints the reason on standard error and returns nothing.
 std::optional<std::vector<ensemble_member>> members_of(const ensemble_request& asked) {
   auto members = testing::open_ensemble(asked.folder);
   if (members) return *std::move(members);
@@ -168,7 +168,7 @@ bool is_meant(const ensemble_request& asked, const ensemble_member& one) {
   return asked.member == 0 || asked.member == one.number();
 }
 
-/// Whether the member that was asked for is there; standard error says that it is not.
+/// Whether the requested member exists. If not, it prints a usage error.
 bool is_there(const ensemble_request& asked, const std::vector<ensemble_member>& members) {
   if (std::any_of(members.begin(), members.end(), [&](const auto& one) { return is_meant(asked, one); })) return true;
   usage(fmt::format("the ensemble has no member {}", asked.member), "ensemble");

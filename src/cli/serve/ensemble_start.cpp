@@ -51,8 +51,8 @@ std::string problem_with_files_of(const ensemble_member& one) {
   return problem.empty() && !data.empty() ? apache_problem_with_myid(data / "myid") : problem;
 }
 
-/// One start, with its deadline. Others may start and end members meanwhile, and a member that was killed may take a
-/// moment to be gone: so all is looked at anew, again and again.
+/// One run of `zkr ensemble start`, with its deadline. Other processes may start and stop members meanwhile, and a
+/// killed member may take a moment to exit. So it polls the state of all members in each round.
 class starter {
  public:
   starter(const members_list& members, const member_query& query, std::size_t only, const std::string& folder,
@@ -101,7 +101,7 @@ class starter {
   }
 
  private:
-  /// What has to be true before a member without data may start.
+  /// When a member without data may start.
   enum class turn { now, later, never };
 
   [[nodiscard]] std::size_t count(bool (*holds)(const ensemble_member&)) const {
@@ -139,7 +139,8 @@ class starter {
     }
     std::error_code none;
     const bool never_ran = exists(one.directory() / "data/initialize", none) && !exists(one.log(), none);
-    // A committed write may be on no other disk than those of a quorum.
+    // A committed write may be only on the disks of a quorum, so it can be lost if that many data directories are
+    // missing.
     if (one.lacks_data_directory() && !never_ran &&
         count([](const auto& any) { return any.votes() && any.lacks_data_directory(); }) >= majority()) {
       return fmt::format(
@@ -157,7 +158,8 @@ class starter {
         one.number());
   }
 
-  /// Starts it, or leaves it to a later call. @return exit_status::ok, or why it never will.
+  /// Starts the member, or leaves that to a later call. @return exit_status::ok, or an error status if it can never
+  /// start.
   int try_to_start(const ensemble_member& one, const std::vector<member_status>& answers) {
     if (one.lost()) {
       const bool had_data = one.has_data();
@@ -182,14 +184,15 @@ class starter {
     return exit_status::ok;
   }
 
-  /// Members without data are never to elect one of themselves, or one that lacks what others know: those would throw
-  /// away what they have.
+  /// Members without data must never elect a leader that lacks committed writes, such as one of themselves. The members
+  /// with data would then discard those writes.
   [[nodiscard]] turn turn_of(const ensemble_member& next, const std::vector<member_status>& answers) const {
     if (!next.votes() || next.has_data()) return turn::now;
-    if (testing::judge(of_running(answers)).leader) return turn::now;  // it can only follow
+    if (testing::judge(of_running(answers)).leader) return turn::now;  // there is a leader, so it can only follow
     const auto with_data = count(votes_with_data);
     if (with_data == 0) return turn::now;
-    // What was lost may have been on a majority with it. Others that are a majority know all of that together.
+    // This member may have been in the quorum that committed a write. Any quorum of the others includes a member that
+    // has that write, so wait for them to elect a leader.
     if (with_data >= majority()) return count(runs_with_data) >= majority() ? turn::later : refuse();
     const auto empty = count([](const auto& one) { return one.votes() && !one.has_data() && member_runs(one); });
     if (empty + 1 < majority()) return turn::now;
@@ -217,7 +220,8 @@ class starter {
     return members_.front().remote_voters();
   }
 
-  /// Whether all servers that run are serving. If no quorum can be reached, none can serve, so it is enough that they answer.
+  /// Whether all running servers are serving. If no quorum can be reached, none can serve, so it is enough that they
+  /// respond.
   [[nodiscard]] bool are_up(const std::vector<member_status>& answers) {
     const auto running = of_running(answers);
     const auto together = testing::judge(running);
@@ -232,7 +236,7 @@ class starter {
     return !expects_service_ || (only_leader_is_silent && leads_here());
   }
 
-  /// Whether a server on this host listens on its quorum port. With leaderServes=no, a leader does not tell its role.
+  /// Whether a server on this host listens on its quorum port. With leaderServes=no, a leader does not report its role.
   [[nodiscard]] bool leads_here() const {
     auto local = members_.front().config().quorum.servers;
     std::erase_if(local, [this](const auto& one) {
@@ -294,8 +298,8 @@ class starter {
   const std::chrono::steady_clock::time_point until_;
   member_releases releases_;
   const bool is_new_;
-  std::vector<const ensemble_member*> meant_;      ///< Those with data first.
-  std::set<const ensemble_member*> started_ = {};  ///< By us: if such a one ends, that is a failure.
+  std::vector<const ensemble_member*> meant_;      ///< The members to start, those with data first.
+  std::set<const ensemble_member*> started_ = {};  ///< Started by this run. It is a failure if one of them exits.
   bool expects_service_ = false;                   ///< A quorum with voters on other hosts was found.
 };
 

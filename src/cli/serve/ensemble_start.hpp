@@ -10,12 +10,13 @@
 
 namespace zkr::cli {
 
-/// Starts the members of `folder`, those with data first, and waits until all that run serve, if a quorum can be reached.
-/// A member whose folder is gone gets it back.
+/// Starts the members in `folder`, those with data first. If a quorum can be reached, it waits until all running
+/// members are serving. It recreates the directory of a member if that is missing.
 ///
-/// Members without data never are a majority while others have data, and never decide on a leader where those with data
-/// can: they might elect one that lacks what others know, and those would throw it away. If there are voters on other
-/// hosts, a member without data does not vote at all; see `ensemble_member::needs_data_to_vote`.
+/// Members without data never form a quorum while others have data, and never decide an election that the members with
+/// data can decide. Otherwise they might elect a leader that lacks committed writes, and the other members would
+/// discard those writes. If there are voters on other hosts, a member without data does not vote at all; see
+/// `ensemble_member::needs_data_to_vote`.
 ///
 /// A voter with a snapshot and no transaction log starts only when the other voters have a leader, from which it copies the data.
 ///

@@ -9,7 +9,7 @@ namespace zkr::cli {
 
 namespace {
 
-// In the order of the enumerations.
+// The names of the enumerators, in their order.
 constexpr std::array points = {
     "any_request", "create",    "remove",         "exists",        "get",        "set",         "get_acl",
     "set_acl",     "children",  "sync",           "multi",         "multi_read", "ping",        "auth",

@@ -23,7 +23,7 @@ std::string random_token() {
   return token;
 }
 
-// Takes as long for any wrong token.
+// Compares in constant time, so that the timing does not reveal the token.
 bool same(const std::string& one, const std::string& other) {
   unsigned differs = one.size() == other.size() ? 0 : 1;
   for (std::size_t i = 0; i < one.size() && i < other.size(); ++i) {
@@ -35,7 +35,7 @@ bool same(const std::string& one, const std::string& other) {
 /// Returns null if the body is not valid JSON.
 nlohmann::json json_body(const http_request& from) { return parse_json(from.body).value_or(nullptr); }
 
-/// One whole number as the only member of the body.
+/// Returns the value of `member` if it is an integer and the body's only field.
 std::optional<std::int64_t> number_of(const http_request& from, const char* member) {
   const nlohmann::json body = json_body(from);
   if (!body.is_object() || body.size() != 1 || !body.contains(member) || !body[member].is_number_integer()) return {};
@@ -50,7 +50,7 @@ struct fault_port {
   fault_port(const fault_port&) = delete;
   fault_port& operator=(const fault_port&) = delete;
   ~fault_port() {
-    faults.clear();  // ends waits
+    faults.clear();  // wakes the handlers that are waiting
   }
 
   http_answer answer(const http_request& from) {
@@ -78,7 +78,7 @@ struct fault_port {
     return found != fixed.end() ? (this->*found->second)(from) : answer_of_rule(from);
   }
 
-  // /faults/ID and /faults/ID/wait
+  // Handles /faults/ID and /faults/ID/wait.
   http_answer answer_of_rule(const http_request& from) {
     constexpr std::string_view before = "/faults/";
     constexpr std::string_view behind = "/wait";

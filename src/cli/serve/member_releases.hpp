@@ -12,11 +12,12 @@ namespace zkr::cli {
 /// names its installation, and its file `last-version` has the version that was last started.
 class member_releases {
  public:
-  /// @param named  The value of --zookeeper. If it is not empty, it replaces what a member's file says.
+  /// @param named  The value of --zookeeper. If it is not empty, it overrides each member's file.
   explicit member_releases(std::string named) : named_(std::move(named)) {}
 
-  /// Checks that the member can run its installation, and changes nothing. A member without a file follows the others.
-  /// Several voters cannot run a release that loses writes unless the user has chosen it.
+  /// Checks that the member can run its installation, and changes nothing. A member without the file `installation`
+  /// uses that of the others. An ensemble with several voters may not run a release that loses writes unless the user
+  /// has chosen it.
   [[nodiscard]] result<void> check(const testing::ensemble_member& one,
                                    const std::vector<testing::ensemble_member>& all);
   /// Starts the member and writes its two files. It warns on standard error of a downgrade, and of a release that

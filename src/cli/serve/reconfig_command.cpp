@@ -315,7 +315,8 @@ int reconfigure(connection_settings with, const reconfig_arguments& given) {
     if (line.starts_with("server.") && !add_server_line(line, kept)) return reject_reconfig("cannot parse " + line);
   }
   host_matcher hosts(lines, kept, with.timeout.value_or(default_query_timeout));
-  // Running servers share no address, so the names mean something else to them, as they do for forwarded ports.
+  // Running servers never share an address. If they seem to, the names resolve differently for them, as with forwarded
+  // ports, so compare only the names.
   if (!address_problem(current, {}, hosts).empty()) hosts = {};
   if (!with.tls) keep_client_addresses(lines, kept, current, hosts);
   lines.insert(kept.begin(), kept.end());  // An added line replaces the current one with its ID.

@@ -45,7 +45,8 @@ int usage(std::string_view problem) {
   return exit_with(exit_status::usage, "{}; see zkr server --help", printable(problem));
 }
 
-/// Where no folder may be made, a missing one is a disk that is not mounted: without it an empty tree would be served.
+/// If the server may not create its directories, a missing one means that a disk is not mounted. The server would then
+/// serve an empty tree.
 bool has_its_folders(const backend::server_settings& asked) {
   if (asked.make_folders || asked.server.data_dir.empty()) return true;
   const auto files = backend::make_posix_file_system();
@@ -83,15 +84,15 @@ int wait_for_stop_signal(const sigset_t& awaited, const std::function<void()>& r
 
 int serve(const backend::configuration& from, const server_request& asked) {
   if (!has_its_folders(from.settings())) return exit_status::failure;
-  // The main arena grows by 128 KiB at a time, that of another thread by a page (mallopt(3)); and only one thread has much
-  // to allocate.
+  // The main malloc arena grows by 128 KiB at a time, but that of another thread by only a page (mallopt(3)). Only one
+  // thread allocates much, so a single arena causes little contention.
   platform::use_one_arena();
   server_options options = from.options();
   if (options.tls && load_tls() != exit_status::ok) return exit_status::failure;
   if (options.tls) warn_of_unusable_tls_files(*options.tls, asked.log_from);
   options.log = detail::write_log_line;
   options.log_from = asked.log_from;
-  // Blocked before the server starts its thread, so that they come to us.
+  // Block the signals before the server starts its thread, so that this thread receives them.
   sigset_t awaited;
   sigemptyset(&awaited);
   sigaddset(&awaited, SIGTERM);
@@ -138,7 +139,7 @@ int serve(const backend::configuration& from, const server_request& asked) {
   return started->failure() ? exit_status::failure : exit_status::ok;
 }
 
-// What was asked for and is not done is said once, before the server starts.
+// Logs the settings that the server ignores, once, before it starts.
 void tell_unneeded(const backend::configuration& from, const server_request& asked) {
   backend::event_log log(detail::write_log_line, asked.log_from);
   for (const std::string& problem : from.ignored())
@@ -257,7 +258,7 @@ void add_server_command(CLI::App& app, command_line& line) {
   add.text("--data", "dataDir", "Directory to store the data in (default: keep the data in memory only)", "DIR");
   add.text("--data-log", "dataLogDir", "Directory for the transaction logs (default: the --data directory)", "DIR");
   add.number("--snap-count", "snapCount", "Number of transactions between snapshots (default: 100000)", largest);
-  // Also where the file says that all stay.
+  // The option enables purging even if the file disables it.
   add.number("--snapshots-kept", "autopurge.snapRetainCount",
              "Number of snapshots to keep (default: 3); older snapshots and logs are deleted", largest)
       ->each([asked](const std::string&) {
@@ -300,7 +301,7 @@ void add_server_command(CLI::App& app, command_line& line) {
   add.flag("--require-sasl", "sessionRequireClientSASLAuth",
            "Disconnect clients that send a request without authenticating with SASL first");
   add.flag("--enforce-quota", "enforceQuota", "Reject writes that would exceed a hard quota");
-  // Also where the file says that there is to be none.
+  // The option enables the admin server even if the file disables it.
   add.number("--admin", "admin.serverPort",
              "Serve the HTTP admin commands and /metrics on port N\n"
              "(default: off; use 0 for any free port)",

@@ -10,7 +10,7 @@
 
 namespace zkr::cli {
 
-/// What the command line says about the server.
+/// The command-line options of `zkr server`.
 struct server_request {
   struct setting {
     std::string key;
@@ -24,12 +24,14 @@ struct server_request {
   log_level log_from = log_level::info;
 };
 
-/// What the file and the options come to; options win.
+/// Merges the configuration file and the options. The options take precedence.
 ///
-/// @par Errors  invalid_argument: `detail` says what is wrong, and where. io_error: a file cannot be read; standard error says why.
+/// @par Errors  invalid_argument: `detail` says what is wrong, and where. io_error: a file cannot be read; the reason
+/// is
+///              printed on standard error.
 [[nodiscard]] result<backend::configuration> read_settings(const server_request& asked);
 
-/// What a server that runs goes by.
+/// The current settings of a running server.
 class settings_in_force {
  public:
   explicit settings_in_force(const backend::configuration& from);
@@ -43,7 +45,7 @@ class settings_in_force {
   void reload_users(server& running, backend::event_log& log) const;
 
   server_options initial_;
-  std::map<std::string, std::string, std::less<>> lines_;  ///< Of a zoo.cfg, by their keys.
+  std::map<std::string, std::string, std::less<>> lines_;  ///< The settings as lines of a zoo.cfg, by key.
   std::atomic<bool> requires_sasl_;
 };
 

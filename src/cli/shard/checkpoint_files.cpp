@@ -31,11 +31,11 @@ error directory_error(const std::string& directory) {
 
 struct checkpoint_content {
   std::string data;
-  std::string problem = {};  ///< Why the file is no checkpoint.
+  std::string problem = {};  ///< Why the file is not a valid checkpoint.
 };
 
 checkpoint_content read_checkpoint(const std::string& path) {
-  // O_NONBLOCK: the command may have put anything there.
+  // O_NONBLOCK, because the command may have replaced the file with a FIFO or a device.
   const detail::descriptor file(::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
   std::string data(partition_limits::checkpoint_bytes + 1, '\0');
   const auto size = file.get() < 0 ? -1 : ::read(file.get(), data.data(), data.size());

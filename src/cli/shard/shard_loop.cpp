@@ -31,7 +31,7 @@ struct partition_job {
   partition owned;
   lease_watch lease;
   supervised_command* command = nullptr;          ///< Null if the command was not started.
-  int status = exit_status::signalled + SIGKILL;  ///< The command's. It stays like this if its supervisor is killed.
+  int status = exit_status::signalled + SIGKILL;  ///< The command's status; unchanged if its supervisor is killed.
   time_point keep_until{};  ///< The partition is not released before this time, unless it is revoked or at risk.
 };
 
@@ -116,7 +116,8 @@ class shard_loop final : public command_loop {
                                                           : ""));
   }
 
-  /// A running member never creates its group again. So that a service manager can restart it, the tool exits instead.
+  /// A running member never recreates its group. If the group is deleted, the tool exits, so that a service manager can
+  /// restart it.
   void watch_group() {
     auto on_change = on_loop([this](const node_change& config) {
       const bool is_gone = !config.node && !config.problem;

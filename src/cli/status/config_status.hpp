@@ -23,7 +23,7 @@ struct config_status {
 /// Whether a znode is named like a piece of a configuration: data-<uuid>-<n>.
 [[nodiscard]] bool is_config_piece(std::string_view name);
 
-/// Returns nothing if `path` is no configuration store. It does not read the configuration itself.
+/// Returns nothing if `path` is not a configuration store. It does not read the configuration itself.
 [[nodiscard]] result<std::optional<config_status>> read_config_status(client& with, const std::string& path);
 
 struct config_history {
@@ -36,7 +36,7 @@ struct config_history {
 [[nodiscard]] result<config_history> read_config_history(client& with, const std::string& path,
                                                          const call_options& wait);
 
-/// Whether a znode with this stat can be the index of a store. It spares reading the data of most other znodes.
+/// Whether a znode with this stat can be the index of a store. This avoids reading the data of most other znodes.
 [[nodiscard]] bool may_be_config_index(const stat_t& stat) noexcept;
 [[nodiscard]] bool is_config_index(std::string_view data);
 

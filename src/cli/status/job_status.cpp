@@ -34,7 +34,8 @@ std::string describe_record(const job_record& one) {
                      result);
 }
 
-/// Returns the time of a pause that began so soon after a firing that it has kept the hosts from trying that firing.
+/// Returns the time of a pause that began so soon after a firing that it prevented the hosts from attempting that
+/// firing.
 std::optional<job_time> overtaking_pause(const job_runs& runs, job_time firing, duration grace) {
   std::optional<job_time> paused;
   for (const auto& one : runs) {
@@ -47,7 +48,7 @@ std::optional<job_time> overtaking_pause(const job_runs& runs, job_time firing, 
   return paused;
 }
 
-/// When the next run has to start. A first attempt that is going on counts as a success, but a retry does not.
+/// When the next run has to start. A first attempt in progress counts as a success, but a retry does not.
 std::optional<job_time> next_due(job_runs runs, const job_runs& registrations, const job_schedule& schedule,
                                  duration grace) {
   const bool is_retry = runs.size() > 1 && runs[1].scheduled == runs[0].scheduled;
@@ -160,7 +161,7 @@ job_health judge_job(const job_runs& runs, job_time now, duration grace) {
     health.paused = pause->started;
     say(level::ok, fmt::format("paused by {} since {}", pause->id, job_time_text(pause->started)));
   }
-  // A pause excuses only the firings that come after it, and one that it has overtaken.
+  // A pause excuses only the firings that come after it, and a firing just before it (see overtaking_pause()).
   const auto excused_after = health.paused.value_or(job_time::max());
   if (!schedule) {
     say(level::unknown, health.schedule.empty() ? "the schedule is unknown until a newer zkr has run the job"

@@ -38,8 +38,8 @@ struct job_health {
 };
 
 struct job_status {
-  /// Empty if the job has no history. A run whose holder is gone is interrupted here, even if the stored entry says that it
-  /// is running. The `took` of a run that is going on is its duration so far.
+  /// Empty if the job has no history. A run whose holder is gone is interrupted here, even if the stored entry says
+  /// that it is running. The `took` of a run in progress is its duration so far.
   job_runs runs = {};
   lock_status lock = {};
   job_health health = {.state = recipe_level::unknown, .text = "no run is recorded"};

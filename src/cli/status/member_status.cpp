@@ -29,7 +29,7 @@ result<std::vector<read_node>> read_child_nodes(client& with, const std::string&
   return read_nodes(with, paths_below(path, children->names), {}, if_private::include);
 }
 
-/// Those for whom `belongs` holds, and the others as unknown.
+/// Returns the znodes that satisfy `belongs` as members, and the others as unknown.
 template <typename Predicate>
 lock_status members_if(std::string_view recipe, mode as, std::vector<read_node> nodes, Predicate belongs) {
   lock_status found;
@@ -45,10 +45,10 @@ lock_status members_if(std::string_view recipe, mode as, std::vector<read_node> 
   return found;
 }
 
-/// Those inside, and where it has not begun those who wait for the others.
+/// The members of a double barrier count as holders once it has opened, and as waiters before that.
 lock_status of_barrier(std::vector<read_node> nodes, const read_node& ready) {
   const auto opened = ready.node.stat.czxid;
-  // One that is older than all who are there is left from an earlier round, and lets nobody in.
+  // A `ready` znode that is older than all members is left from an earlier round, and does not open the barrier.
   const bool begun = std::any_of(nodes.begin(), nodes.end(), [&](const read_node& one) {
     return is_ephemeral(one) && one.node.stat.czxid < opened;
   });

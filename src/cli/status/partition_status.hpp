@@ -12,10 +12,10 @@ namespace zkr::cli {
 struct group_status {
   partition_map map;
   std::vector<int> crash_looping = {};
-  std::int64_t restarts = 0;  ///< The most of any crash-looping partition.
+  std::int64_t restarts = 0;  ///< The highest number of restarts of any crash-looping partition.
   std::vector<std::string> persistent_claims = {};
   lock_status planner = {};
-  std::optional<std::int64_t> paused_ms = {};  ///< Since when it has been paused, or has last grown while it was.
+  std::optional<std::int64_t> paused_ms = {};  ///< When the group was paused, or when it last grew during the pause.
 
   [[nodiscard]] std::size_t present_members() const;
   [[nodiscard]] std::size_t unowned() const;

@@ -36,8 +36,8 @@ result<std::optional<std::int64_t>> task_time(client& with, const std::string& p
   return std::optional<std::int64_t>();
 }
 
-/// Compares the tasks with the tail and with the places that refer to them. The queue changes in transactions, so they
-/// always agree, but only reads between which nothing has changed can show that they do not.
+/// Compares the tasks with the tail and with the znodes that refer to them. The queue changes in transactions, so these
+/// always agree unless it is damaged. A mismatch counts only if nothing has changed between the reads.
 result<void> check_queue_parts(client& with, const std::string& path, const std::vector<read_node>& before,
                                queue_status& queue) {
   const auto& counts = *queue.counts;

@@ -19,8 +19,8 @@ struct queue_status {
   std::optional<std::int64_t> oldest_ready_ms = {};  ///< When the oldest of the ready tasks was put.
   std::int64_t head_moved_ms = 0;                    ///< When a task was last taken, or a retry became ready.
   std::int64_t most_created = 0;                     ///< The highest sequence counter of its directories.
-  // Damage:
-  std::vector<std::string> missing = {};  ///< The paths of directories.
+  // The following fields describe damage.
+  std::vector<std::string> missing = {};  ///< The paths of missing directories.
   bool is_tail_behind = false;            ///< A task has an ID that a later put would use.
   std::size_t stranded = 0;               ///< Tasks that are stored, but are neither ready, running, delayed nor dead.
   std::size_t lacking = 0;                ///< Tasks that are in one of these states, but are not stored.

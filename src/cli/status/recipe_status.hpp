@@ -37,7 +37,7 @@ struct recipe_status {
   [[nodiscard]] bool needs_second_look() const;
 };
 
-/// What the names and the stats of the znodes around a path suggest that it is.
+/// The recipes that a path may be, judging by the names and the stats of the znodes around it.
 struct recipe_clues {
   bool group = false;
   bool queue = false;
@@ -59,7 +59,7 @@ struct recipe_clues {
                                                                const recipe_clues& clues,
                                                                const recipe_status* earlier = nullptr);
 
-/// Returns who holds and who waits at `path`, whatever its recipe is. It includes those that may not be read.
+/// Returns the holders and waiters at `path`, whatever its recipe is. It includes those that may not be read.
 [[nodiscard]] result<lock_status> read_presence(client& with, const std::string& path);
 
 }  // namespace zkr::cli

@@ -47,7 +47,7 @@ class recipe_search {
       clues[root].claim = true;
       if (with_.exists(root + "-__lock__")) clues[root].lock = true;  // the queue of a kazoo semaphore
     }
-    // The leader of a claim election is no member of its parent.
+    // The leader of a claim election is not a member of its parent.
     for (auto& entry : clues) {
       std::erase_if(entry.second.members, [&](const std::string& name) {
         const auto own = clues.find(join_path(entry.first, name));
@@ -177,7 +177,7 @@ result<void> read_candidates(client& with, std::span<recipe_candidate* const> ca
     try {
       while (threads.size() + 1 < std::min(most_threads, candidates.size())) threads.emplace_back(read_some);
     } catch (const std::system_error&) {
-      // The process may have no more threads. Those that have started do the work.
+      // The process has reached its limit of threads. Those that have started do the work.
     }
     read_some();
   }

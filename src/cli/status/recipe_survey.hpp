@@ -15,7 +15,7 @@ struct recipe_survey {
   recipe_findings findings = {};            ///< Those that concern no recipe, such as znodes that may not be read.
   std::size_t znodes = 0;                   ///< How many the search has visited.
   std::map<std::string, error> unread = {};
-  std::map<std::string, std::size_t> ephemeral_children = {};  ///< Also of znodes that are no known recipe.
+  std::map<std::string, std::size_t> ephemeral_children = {};  ///< Includes parents that are not a known recipe.
   bool is_cut_short = false;  ///< The connection has failed, so any recipe may be missing.
 
   /// Adds a problem unless there is a recipe at `path` with that many members. An ephemeral znode counts as one.

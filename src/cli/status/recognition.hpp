@@ -8,13 +8,13 @@
 #include "recipes/common/queue/contender_names.hpp"
 #include "recipes/common/reliance.hpp"
 
-// Asks the recipes' layouts who relies on a znode, and reads what they need for the answer.
+// Finds out from the recipes' layouts whether a process relies on a znode, and reads the znodes that this requires.
 namespace zkr::cli {
 
 using namespace recipes::contender_names;
 using recipes::znode_action;
 
-/// Says how to share a queue with the znodes that have this result of stranger_pattern().
+/// Returns advice on how to share a queue with znodes whose stranger_pattern() is `pattern`.
 [[nodiscard]] std::string stranger_advice(const std::string& pattern);
 /// Returns the znodes of the holders whose COMMAND this process is a part of.
 [[nodiscard]] std::vector<std::string> enclosing_holders();
@@ -22,7 +22,8 @@ using recipes::znode_action;
 /// It reads each znode and each listing once, and changes nothing.
 class reliance_check {
  public:
-  /// @param clock  The servers whose time shows that a reservation has expired. Without them, none has.
+  /// @param clock  The servers whose clock decides whether a reservation has expired. If it is null, none counts as
+  /// expired.
   explicit reliance_check(operations on, const connection_settings* clock = nullptr);
   reliance_check(const reliance_check&) = delete;
   reliance_check& operator=(const reliance_check&) = delete;
@@ -31,7 +32,7 @@ class reliance_check {
   /// @par Errors  invalid_state: the detail says who relies on the znode, and names a way out. Also the errors of requests.
   [[nodiscard]] result<void> check(znode_action action, std::string_view path, const stat_t& stat,
                                    std::string_view tree = {});
-  /// Spares the listing of the parent. Call it for all ephemeral children of that parent, or for none.
+  /// Avoids listing the parent. Call it for all ephemeral children of that parent, or for none.
   void add_ephemeral(std::string_view path);
   /// See znode_facts::get.
   [[nodiscard]] const node* get(const std::string& path);

@@ -88,7 +88,7 @@ std::vector<process_info> walk_descendants(child_index& index) {
   const auto add_children = [&](const process_info& parent) {
     for (const pid_t pid : index.children_of(parent.pid)) {
       auto child = read_process(pid);
-      // The parent is checked after the child was read: if it still exists, its PID meant this process all along.
+      // The parent is checked after the child was read: if it still exists, its PID cannot have been reused meanwhile.
       const bool ours = child && (child->parent == self || (child->parent == parent.pid && still_exists(parent)));
       if (ours && seen.insert(pid).second) found.push_back(*std::move(child));
     }

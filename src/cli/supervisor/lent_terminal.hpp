@@ -49,8 +49,9 @@ class lent_terminal {
   bool lent_ = false;
 };
 
-/// Whether this process is a shell's job all by itself, so that it can give the terminal away unasked. A script that runs
-/// it would miss Ctrl-C, and another process of its pipeline may be asking for a password.
+/// Whether this process is the only one in its shell job, so that it can lend the terminal before the command asks for
+/// it. Otherwise a script that runs it would miss Ctrl-C, or another process of its pipeline may be prompting for a
+/// password.
 [[nodiscard]] bool is_whole_shell_job() noexcept;
 
 /// The other processes in the tool's group, such as a pager, after the kernel has stopped them for using the terminal.

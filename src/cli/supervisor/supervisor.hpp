@@ -65,7 +65,7 @@ class supervisor {
   void forward(int signal, bool typed = false);
   /// Keeps the next SIGCONT from lending the terminal to the command again, because another process needs it.
   void recall_terminal() const;
-  /// Stops the tool's process group as the terminal has stopped the command. Returns when the group is resumed.
+  /// Stops the tool's process group, because the terminal has stopped the command. Returns when the group is resumed.
   /// The group does not stop if the command can get the terminal without the user's `fg`.
   void stop_like(const report& command);
   /// If Ctrl-C has terminated the command, sends the same signal to the tool's process group, so that a script that

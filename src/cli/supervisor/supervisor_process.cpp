@@ -154,8 +154,9 @@ class supervisor_loop {
     }
   }
 
-  /// A daemon starts a session of its own. The process group says less, because timeout(1) and `set -m` leave it.
-  /// su(1) starts a session too, but its leader has exited, and the work has kept the standard error that a daemon closes.
+  /// Tells work from daemons by the session, because a daemon starts its own. The process group is less reliable,
+  /// because timeout(1) and `set -m` leave it. su(1) starts a session too, but that session's leader has exited, and
+  /// the work has kept the standard error that a daemon would close.
   void follow_work() {
     const auto all = list_descendants(lookup_);
     const auto work = std::ranges::find_if(all, [&](const process_info& one) {
@@ -165,7 +166,7 @@ class supervisor_loop {
       const auto leads = [session](const process_info& other) { return other.pid == session && !other.zombie; };
       return std::ranges::none_of(all, leads) && may_share_standard_error(one.pid);
     });
-    const bool remains = work != all.end() || has_child_in_group(job_->pid);  // which needs no /proc
+    const bool remains = work != all.end() || has_child_in_group(job_->pid);  // works without /proc
     feed(kill_policy::work_seen{remains});
     if (!remains) return;
     const auto now = boot_clock::now();
@@ -246,7 +247,7 @@ class supervisor_loop {
       job_->killing = true;  // check_job() kills the other descendants
       return;
     }
-    // It had the terminal when it was stopped.
+    // The command had the terminal when it was stopped.
     if (signal == SIGCONT && terminal_.lent() && !job_->recalled) terminal_.lend(job_->pid);
     // While the command runs, it decides what to pass on to other process groups. Programs such as timeout(1) forward
     // SIGTERM, so their children would otherwise receive it twice.

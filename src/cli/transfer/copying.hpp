@@ -8,10 +8,10 @@
 #include "cli/common/exit_status.hpp"
 #include "cli/transfer/importer.hpp"
 
-// What commands that make whole trees share.
+// The code shared by the commands that write whole subtrees.
 namespace zkr::cli {
 
-/// What the command line says of nodes that exist, and whether anything is to be done.
+/// The options for znodes that already exist, for dry runs and for sequence counters.
 struct copy_wishes {
   bool keep = false;
   bool replace = false;
@@ -26,7 +26,7 @@ struct copy_wishes {
 /// Prints "zkr: VERB: nothing was done: WHY". @return `status`.
 int refuse_copy(std::string_view verb, std::string_view why, int status = exit_status::failure);
 /// Reports why a command has stopped before its first write, and returns the exit status. The codes `invalid_state` and
-/// `too_large` stand for a refusal of the tool itself, whose detail says everything.
+/// `too_large` stand for a refusal of the tool itself, whose detail is the whole message.
 int stop_before_writing(std::string_view verb, const error& why, progress& shown);
 /// Prints "zkr: VERB: warning: WHAT".
 void warn_about_copy(std::string_view verb, std::string_view what);
@@ -46,19 +46,20 @@ result<void> check_counters_and_tokens(importer& work, counter_policy policy);
 /// Returns "the outcome of 3 writes is unknown; ", or "" for none.
 [[nodiscard]] std::string unknown_outcomes(std::size_t writes);
 
-/// ", left out 3 ephemeral", or "".
+/// Returns a text such as ", left out 3 ephemeral", or "".
 [[nodiscard]] std::string ephemerals_left_out(const node_source& from);
 
-/// What the nodes are made for.
+/// The command-specific words for the messages of make_nodes().
 struct copy_purpose {
-  std::string_view verb;   ///< "import": of which standard error speaks.
-  std::string_view exist;  ///< "exist": what is wrong with nodes that are in the way,
-  std::string_view ways;   ///< and what could be done: "--keep and --replace".
-  std::string_view again;  ///< "--keep", or "": what a second run after a failure needs.
+  std::string_view verb;   ///< The command's name, such as "import".
+  std::string_view exist;  ///< What is wrong with conflicting znodes, such as "exist".
+  std::string_view ways;   ///< The remedy for them, such as "--keep and --replace".
+  std::string_view again;  ///< The option that a second run needs after a failure, such as "--keep", or "".
 };
 
-/// Makes the nodes of an importer that has looked. Standard error says why not, where not all could be made.
-/// @return  the exit status, where the command ends with that: of a failure, or of a dry run.
+/// Writes the znodes of an importer, after its look(). If not all can be written, it prints the reason on standard
+/// error.
+/// @return  the exit status if the command has to end here, after a failure or a dry run.
 std::optional<int> make_nodes(importer& work, const copy_wishes& how, const copy_purpose& purpose, progress& shown);
 
 }  // namespace zkr::cli

@@ -27,7 +27,7 @@ class end_options {
 
  private:
   std::string end_;
-  std::string prefix_;  ///< Of the environment variables, such as "ZKR_SOURCE_".
+  std::string prefix_;  ///< The prefix of the environment variables, such as "ZKR_SOURCE_".
   connection_settings given_;
   CLI::App originals_;  ///< Holds the global options, bound to `given_`.
   bool no_tls_ = false;

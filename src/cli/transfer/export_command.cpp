@@ -43,7 +43,8 @@ int export_nodes(const connection_settings& settings, const std::string& path, c
   std::vector<std::size_t> all(tree->entries().size());
   std::iota(all.begin(), all.end(), std::size_t{0});
   shown.begin("exported", all.size());
-  if ((output.empty() || output == "-") && ::isatty(STDOUT_FILENO) != 0) shown.end();  // it would stand among the nodes
+  // Progress output would be mixed with the exported lines.
+  if ((output.empty() || output == "-") && ::isatty(STDOUT_FILENO) != 0) shown.end();
   tree->expect(std::move(all));
   for (std::size_t i = 0; status == exit_status::ok && i < tree->entries().size(); ++i) {
     auto node = tree->read(i);

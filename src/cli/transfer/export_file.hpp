@@ -10,17 +10,18 @@
 
 namespace zkr::cli {
 
-/// The output of an export. A regular file is replaced atomically, also behind symbolic links. Anything else is written
-/// in place. The first and the last line are marked, so that a reader can detect a truncated export.
+/// The output of an export. A regular file is replaced atomically, even if it is reached through symbolic links.
+/// Anything else is written in place. The first and the last line are marked, so that a reader can detect a truncated
+/// export.
 class export_file {
  public:
-  /// @param name  "": standard output.
+  /// @param name  The file, or "" for standard output.
   explicit export_file(std::string name);
   ~export_file();
   export_file(const export_file&) = delete;
   export_file& operator=(const export_file&) = delete;
 
-  // Each gives the tool's exit status, and has said on standard error why it failed.
+  // Each returns the tool's exit status, and prints the reason for a failure on standard error.
 
   int open();
   int add(exported_node which);

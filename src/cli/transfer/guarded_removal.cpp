@@ -30,7 +30,7 @@ class guarded_remover {
  public:
   using acl_adjuster = std::function<void(std::size_t, acl_list&)>;
 
-  /// @param adjust  null: the znodes are not recreated.
+  /// @param adjust  If it is null, the znodes are not recreated.
   guarded_remover(operations on, const std::vector<seen_node>& nodes, const acl_adjuster* adjust, progress& shown)
       : on_(std::move(on)), nodes_(nodes), adjust_(adjust), shown_(shown) {
     std::random_device random;
@@ -85,7 +85,8 @@ class guarded_remover {
     std::future<result<created>> outer_guard = {};
     std::vector<reading> readings = {};
     commit_reply commit = {};
-    std::vector<creation> afterwards = {};  ///< A transaction cannot carry null data or very large data.
+    /// Created after the transaction, which cannot carry null data or very large data.
+    std::vector<creation> afterwards = {};
   };
 
   [[nodiscard]] std::string_view parent_of(std::size_t which) const { return parent_path(nodes_[which].path); }

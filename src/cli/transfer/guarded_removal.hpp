@@ -64,7 +64,7 @@ struct guarded_report {
   std::size_t unknown = 0;       ///< The number of znodes for which the outcome is unknown.
   node_tally changed;            ///< They were left alone, because they or their parents have changed.
   node_tally vanished;           ///< Another client or the server has deleted them.
-  std::optional<error> failure;  ///< It ended the work.
+  std::optional<error> failure;  ///< The error that stopped the work.
 };
 
 /// Deletes the znodes that have not changed, children first. The children of a znode whose data has changed stay too.

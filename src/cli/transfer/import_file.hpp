@@ -13,7 +13,7 @@
 
 namespace zkr::cli {
 
-/// The nodes that a file of `export` names.
+/// The znodes in a file that `zkr export` has written.
 class import_file final : public node_source {
  public:
   /// Reads and checks the whole file.

@@ -23,7 +23,7 @@
 namespace zkr::cli {
 namespace {
 
-// What is longer goes alone: where a server does not take it, the end of the connection takes nothing else along.
+// A larger znode is sent alone. If the server rejects it and closes the connection, no other request is lost.
 constexpr std::size_t usual_bytes = 1'000'000;
 
 std::size_t data_bytes(const exported_node& node) { return node.data ? node.data->size() : 0; }
@@ -49,7 +49,7 @@ result<detail::nullable_node> get_nullable(const operations& with, const std::st
 
 }  // namespace
 
-// ---- what is there --------------------------------------------------------------------------------------------------
+// ---- examining the target -------------------------------------------------------------------------------------------
 
 result<void> importer::prepare() {
   const auto& entries = from_.entries();
@@ -93,7 +93,7 @@ result<void> importer::look() {
   for (std::size_t i = 0; i < entries.size() && window_.admit(); ++i) {
     const auto take = [this, i](const result<stat_t>& found) {
       states_[i] = code_of(found) == errc::no_node ? state::missing : state::exists;
-      // no_auth: from 3.9.2 on exists needs READ; there is a node
+      // Since 3.9.2, `exists` needs READ permission, so no_auth means that the znode exists.
       if (code_of(found) == errc::no_node || code_of(found) == errc::no_auth) return;
       if (auto noted = found ? note_existing(i, *found) : found.error(); !noted) window_.fail(noted.error());
     };
@@ -132,7 +132,7 @@ result<void> importer::compare(bool for_move) {
     nodes.push_back({.path = entry(which).path, .data = {}, .stat = stat});
   }
   if (both.empty()) return {};
-  if (!for_move) found_ = decltype(found_)();  // There may be many.
+  if (!for_move) found_ = decltype(found_)();  // Frees memory, because the list can be large.
   auto there = live_tree::open(with_, std::move(nodes), "/", "/", live_tree::kinds::all, shown_);
   if (!there) return std::move(there).error();
   shown_.begin("compared", both.size());
@@ -345,7 +345,7 @@ void importer::write_entry(std::size_t which) {
   } else if (states_[which] == state::exists) {
     replace(which, *std::move(node));
   } else if (states_[which] == state::empty_index) {
-    ++kept_;  // The source's znode is no index after all.
+    ++kept_;  // The source's znode is not an index after all.
   } else if (states_[which] == state::empty_root) {
     fill(which, *std::move(node));
   } else {
@@ -409,7 +409,7 @@ void importer::write_indexes() {
     if (!window_.admit()) return;
     is_in_the_way(which) ? replace(which, std::move(node)) : fill(which, std::move(node));
   }
-  // The run that writes a rejected index needs its temporary ACL.
+  // A rejected index keeps its temporary ACL, which a later run needs to write it.
   std::erase_if(deferred_acls_, [this](std::size_t which) { return stores_.rejected().contains(entry(which).path); });
 }
 

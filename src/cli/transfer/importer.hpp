@@ -38,11 +38,11 @@ class importer {
   result<void> look();
   /// The same, from a fresh listing of the target subtree.
   result<void> look_at(const std::vector<tree_node>& there);
-  /// Finds out which existing znodes already equal their source. They are neither in the way nor written.
-  /// @param for_move  `require_persistent_leaves` follows.
+  /// Finds out which existing znodes already equal their source. They count as no conflict, and are not written.
+  /// @param for_move  The caller will call `require_persistent_leaves` next.
   result<void> compare(bool for_move = false);
-  /// Decides about the root of the ensemble or chroot, which always exists. If it has no data, it receives the source's
-  /// data. It is in the way only if the source's data or ACL would otherwise be lost.
+  /// Handles the root of the ensemble or chroot, which always exists. If it has no data, it receives the source's data.
+  /// It counts as a conflict only if the source's data or ACL would otherwise be lost.
   result<void> examine_root();
   /// Prepares a move after `compare`: `write` will recreate each existing znode whose source has no children, because it might
   /// be a container or TTL znode. That also keeps two moves in opposite directions from deleting each other's only copy.
@@ -59,7 +59,7 @@ class importer {
   [[nodiscard]] bool is_in_the_way(std::size_t which) const { return states_[which] == state::exists; }
   /// Whether the source will be deleted, so that an interrupted run may have deleted a part of it.
   [[nodiscard]] bool is_move() const noexcept { return recreated_.has_value(); }
-  /// Returns the number of existing znodes that are in the way.
+  /// Returns the number of existing znodes that conflict with the source.
   [[nodiscard]] std::size_t in_the_way() const;
   [[nodiscard]] std::string first_in_the_way() const;
   struct plan_text {
@@ -76,8 +76,8 @@ class importer {
   /// @param removed  the target znodes that the caller will delete.
   result<void> verify_stores(const std::vector<std::string>& removed = {});
   [[nodiscard]] const store_copy& stores() const noexcept { return stores_; }
-  /// Writes the znodes, raises their counters and applies the deferred ACLs. It stops at the first failure. A store that is
-  /// left out is no failure here, so check `stores` afterwards.
+  /// Writes the znodes, raises their counters and applies the deferred ACLs. It stops at the first failure. A store
+  /// that is left out is not a failure here, so check `stores` afterwards.
   result<void> write();
   /// After `write`, returns a warning if the server may delete a znode that was overwritten, and otherwise "".
   [[nodiscard]] std::string type_warning() const;
@@ -107,7 +107,7 @@ class importer {
     std::size_t which;
     effect then;
     std::size_t bytes = 0;
-    /// The data of an overwrite that the ACL may forbid. That is no failure if the znode already has this data.
+    /// The data of an overwrite that the ACL may forbid. A denial is not a failure if the znode already has this data.
     std::optional<exported_node> fallback = {};
   };
 

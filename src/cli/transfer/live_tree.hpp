@@ -25,17 +25,17 @@ namespace zkr::cli {
   return list_whole_tree(of, of.path, shown);
 }
 
-/// What `path` becomes where `from` becomes `to`: it is `from` or below it.
+/// Returns `path` with its prefix `from` replaced by `to`. `path` must be at or below `from`.
 [[nodiscard]] std::string moved_path(std::string_view path, std::string_view from, std::string_view to);
 
-/// Nodes as their servers have them. They are refused where they cannot be copied whole.
+/// A source that reads znodes from live servers. It rejects znodes that cannot be copied completely.
 class live_tree final : public node_source {
  public:
   enum class kinds { all, lasting };  ///< `lasting`: without ephemeral nodes.
 
-  /// Reads their access lists. What they hold is read when it is asked for.
-  /// @param nodes  in their order, at or below `top`, which becomes `as`.
-  /// @par Errors   no_auth: a list is not shown whole.
+  /// Reads the ACLs of `nodes`. Their data is read on demand.
+  /// @param nodes  In the order of comes_before(), at or below `top`. In the copy, `top` is renamed to `as`.
+  /// @par Errors   no_auth: the server hides a part of an ACL.
   static result<live_tree> open(const operations& from, std::vector<tree_node> nodes, std::string top, std::string as,
                                 kinds which, progress& shown);
 
@@ -73,7 +73,7 @@ class live_tree final : public node_source {
   struct known {
     node_state listed;
     std::int32_t bytes = 0;
-    std::uint32_t list = 0;  ///< In `lists_`, which most nodes share.
+    std::uint32_t list = 0;  ///< An index into `lists_`. Most znodes share their ACL.
     bool is_ephemeral = false;
     bool was_read = false;
     bool has_changed = false;
@@ -89,10 +89,10 @@ class live_tree final : public node_source {
   std::string as_;
   kinds kinds_;
   std::optional<std::int64_t> top_czxid_;  ///< Unset if the top znode is not among the entries.
-  std::vector<known> known_;               ///< Of each entry.
+  std::vector<known> known_;               ///< One for each entry.
   std::vector<change> changes_;
   std::vector<acl_list> lists_;
-  std::vector<std::size_t> expected_;  ///< Those that have not been requested yet, the last first.
+  std::vector<std::size_t> expected_;  ///< The entries that have not been requested yet, in reverse order.
   request_window ahead_;
   result<detail::nullable_node> taken_ = error(errc::no_node);
 };

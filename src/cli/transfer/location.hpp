@@ -10,7 +10,7 @@ namespace zkr::cli {
 
 /// A znode on some ensemble: `PATH` on the servers of --servers, or `HOSTS/PATH` on other servers.
 struct location {
-  std::string servers;  ///< "": those of --servers.
+  std::string servers;  ///< Empty for the servers of --servers.
   std::string path;
 };
 

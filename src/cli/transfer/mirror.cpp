@@ -25,7 +25,8 @@ constexpr int most_mirror_repeats = 5;
 
 bool is_ephemeral(const tree_node& one) { return counts_as_ephemeral(one.path, one.stat); }
 
-/// All but what belongs to the servers themselves: quotas too, which count what is there.
+/// Lists a subtree without the servers' own znodes. That also leaves out quotas, whose usage counters are specific to
+/// an ensemble.
 result<std::vector<tree_node>> list_own(const tree_end& of, const std::string& path, progress& shown) {
   auto nodes = list_whole_tree(of, path, shown);
   if (nodes && of.whole_path() == "/") {
@@ -34,7 +35,7 @@ result<std::vector<tree_node>> list_own(const tree_end& of, const std::string& p
   return nodes;
 }
 
-/// What a tree has and another lacks; not what stands above ephemeral nodes.
+/// Returns the znodes of `there` that `wanted` lacks, except for ephemeral znodes and their ancestors.
 std::vector<std::string> find_surplus(const std::vector<tree_node>& there, const node_source& wanted) {
   std::unordered_set<std::string_view> in_use;
   for (const tree_node& one : there) {
@@ -139,7 +140,7 @@ result<void> mirror_pass::compare(const std::string& top) {
     if (auto checked = check_surplus(top, *there, surplus_, *tree_); !checked) return checked;
   }
   if (auto looked = work_->look_at(*there); !looked) return looked;
-  *there = std::vector<tree_node>();  // there may be many
+  *there = std::vector<tree_node>();  // frees memory, because the list can be large
   if (auto compared = work_->compare(); !compared) return compared;
   if (auto verified = work_->verify_stores(surplus_); !verified) return verified;
   spare_rejected_stores();

@@ -29,7 +29,7 @@ constexpr copy_purpose to_move_sequential{
     "sequential znodes that only TARGET has now; otherwise use --replace to overwrite them",
     ""};
 
-/// What the copy has found out, for the advice after a failure.
+/// Facts from the copy phase, for the advice after a failure.
 struct move_facts {
   /// This run has created the target, which therefore has nothing that the source has lost earlier.
   bool is_new_target = false;
@@ -169,8 +169,9 @@ std::optional<int> write_copies(tree_end& to, live_tree& tree, const copy_wishes
   return make_nodes(work, how, purpose, shown);
 }
 
-/// Copies the source and checks that it has not changed. Returns the exit status if the command ends here.
-/// @param sources  receives the znodes to delete. They take much less memory than the tree, which ends with the function.
+/// Copies the source and checks that it has not changed. Returns the exit status if the command ends here. @param
+/// sources  receives the znodes to delete. They take much less memory than the tree, which is freed when the function
+/// returns.
 std::optional<int> copy_unchanged(tree_ends& ends, const copy_wishes& how, std::vector<seen_node>& sources,
                                   move_facts& facts, progress& shown) {
   auto& [from, to] = ends;

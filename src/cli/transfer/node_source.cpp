@@ -6,7 +6,7 @@
 namespace zkr::cli {
 
 std::size_t node_source::link_parents() {
-  std::vector<std::size_t> above;  // of each entry, those on the way to it
+  std::vector<std::size_t> above;  // the ancestors of the current entry
   for (std::size_t i = 0; i < entries_.size(); ++i) {
     entry& one = entries_[i];
     while (!above.empty() && !is_at_or_below(one.path, entries_[above.back()].path)) above.pop_back();

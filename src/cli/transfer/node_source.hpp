@@ -16,16 +16,16 @@ namespace zkr::cli {
 
 using detail::counts_as_ephemeral;
 
-/// Nodes that are to be made somewhere, parents first. Their paths are held in memory, and what they hold comes when it is
-/// asked for.
+/// The znodes that a copy has to create, parents first. Their paths are held in memory, and their data is read on
+/// demand.
 class node_source {
  public:
   static constexpr std::size_t no_parent = std::numeric_limits<std::size_t>::max();
   struct entry {
-    std::string path;                ///< Where the node goes.
-    std::uint64_t offset = 0;        ///< Of its line in a file.
+    std::string path;                ///< The path in the target.
+    std::uint64_t offset = 0;        ///< The offset of its line, if the source is a file.
     std::size_t line = 0;            ///< That line's number.
-    std::size_t parent = no_parent;  ///< Where it stands in `entries`.
+    std::size_t parent = no_parent;  ///< The parent's index in `entries`.
     std::int64_t next_sequence = 0;
     std::int32_t children = 0;      ///< The number of entries whose parent this is.
     std::int32_t public_perms = 0;  ///< The permissions that its ACL gives to world:anyone.
@@ -41,7 +41,7 @@ class node_source {
       const std::int32_t for_children = has_gap() ? perms::create | perms::remove : has_descendants ? perms::create : 0;
       return has_pieces ? for_children | perms::read | perms::write : for_children;
     }
-    /// Whether not every client has these permissions.
+    /// Whether some clients lack these permissions.
     [[nodiscard]] bool is_restricted() const noexcept { return (public_perms & needed_perms()) != needed_perms(); }
   };
 
@@ -50,7 +50,7 @@ class node_source {
   [[nodiscard]] const std::vector<entry>& entries() const noexcept { return entries_; }
   /// Returns the index of the entry with this path.
   [[nodiscard]] std::optional<std::size_t> find(std::string_view path) const;
-  /// How many were left out, for such nodes end with their sessions.
+  /// The number of ephemeral znodes that were left out, because they end with their sessions.
   [[nodiscard]] std::size_t ephemerals() const noexcept { return ephemerals_; }
   /// Whether the source has no record of the counters, so that they were inferred from the names of sequential znodes.
   [[nodiscard]] bool has_inferred_counters() const noexcept { return has_inferred_counters_; }
@@ -63,11 +63,11 @@ class node_source {
     entries_[which].next_sequence = std::max(entries_[which].next_sequence, least);
   }
 
-  /// What `read` will be asked for, in that order: indexes of `entries`.
+  /// Announces the indexes of `entries` that `read` will be called with, in that order.
   virtual void expect(std::vector<std::size_t> which) = 0;
-  /// The whole node. @par Errors  no_node: it is gone meanwhile.
+  /// Returns the complete znode. @par Errors  no_node: it has been deleted meanwhile.
   [[nodiscard]] virtual result<exported_node> read(std::size_t which) = 0;
-  /// At any time.
+  /// Unlike `read`, it needs no call of `expect`.
   [[nodiscard]] virtual result<acl_list> acl(std::size_t which) = 0;
 
  protected:
@@ -75,7 +75,8 @@ class node_source {
   node_source(node_source&&) noexcept = default;
   node_source& operator=(node_source&&) noexcept = default;
 
-  /// Finds the parents of entries that are in order. @return the second of two with the same path, or `no_parent`.
+  /// Sets the parent of each entry. The entries must be sorted.
+  /// @return the index of the second of two entries with the same path, or `no_parent` if there are no duplicates.
   std::size_t link_parents();
 
   std::vector<entry> entries_;

@@ -7,11 +7,12 @@
 #include "cli/transfer/live_tree.hpp"
 #include "cli/transfer/location.hpp"
 
-// What can be wrong with a copy although every znode was copied correctly.
+// Checks for problems that a copy can have although every znode was copied correctly.
 namespace zkr::cli {
 
-/// Judges a source that has been read to its end. It fails if the subtree was deleted meanwhile, or if a recipe changed whose
-/// znodes must fit together. It prints a warning about any other change, and about a job history that is left out.
+/// Checks a source that has been read completely. It fails if the subtree was deleted meanwhile, or if a recipe has
+/// changed whose znodes must be consistent with each other. It prints a warning about any other change, and about a job
+/// history that is left out.
 [[nodiscard]] result<void> check_copied_source(const tree_end& from, live_tree& tree, std::string_view verb);
 
 /// Returns "the work queue /q" if a change may have made the copy of that recipe inconsistent, and otherwise "".

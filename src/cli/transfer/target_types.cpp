@@ -17,7 +17,7 @@
 namespace zkr::cli {
 namespace {
 
-/// What the descendants of a znode say about its future.
+/// Whether a znode's descendants keep the server from deleting it.
 enum class descendants {
   none,
   ephemeral,   ///< Each branch ends in an ephemeral znode.

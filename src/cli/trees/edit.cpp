@@ -22,7 +22,7 @@
 namespace zkr::cli {
 namespace {
 
-/// What stands behind the name of the file, for editors to know the language by: "-app.json".
+/// Returns a suffix for the file name, such as "-app.json", from which editors can detect the language.
 std::string suffix_of(const std::string& path) {
   const std::string name(node_name(path));
   const bool is_plain = name.size() < 100 && name.find_first_not_of(
@@ -31,7 +31,8 @@ std::string suffix_of(const std::string& path) {
   return is_plain ? "-" + name : "";
 }
 
-/// A file with a node's data for an editor. It goes with this object, unless it holds something that is nowhere else.
+/// A temporary file with a znode's data for an editor. The destructor deletes it, unless it has the only copy of an
+/// edit.
 class edited_file {
  public:
   ~edited_file() {
@@ -41,19 +42,19 @@ class edited_file {
   edited_file(const edited_file&) = delete;
   edited_file& operator=(const edited_file&) = delete;
 
-  /// Only its owner can read it. @return false: errno says why.
+  /// Creates the file, which only its owner can read. @return false on failure, with errno set.
   bool write(const std::string& path, std::string_view data) {
     const std::string suffix = suffix_of(path);
     name_ = fmt::format("{}/zkr-XXXXXX{}", temporary_directory(), suffix);
     const detail::descriptor file(::mkostemps(name_.data(), static_cast<int>(suffix.size()), O_CLOEXEC));
     if (!file) {
-      is_kept_ = true;  // there is none
+      is_kept_ = true;  // there is no file to delete
       return false;
     }
     return detail::write_all(file.get(), data);
   }
   [[nodiscard]] const std::string& name() const noexcept { return name_; }
-  /// Whether it stays when this object goes.
+  /// Sets whether the file outlives this object.
   void keep(bool really) noexcept { is_kept_ = really; }
 
  private:
@@ -127,7 +128,8 @@ void undo_editor_additions(const std::string& original, std::string& edited) {
   if (edited.ends_with('\r') && !original.ends_with('\r')) edited.pop_back();
 }
 
-/// Writes if the node is still what it was: also if it was made anew, which lets versions begin anew.
+/// Writes the data only if the znode is unchanged. It compares the mzxid too, because the version of a recreated znode
+/// starts again at 0.
 result<stat_t> write_back(client& with, const std::string& path, std::string data, const stat_t& seen) {
   auto now = with.exists(path);
   if (!now) return now;

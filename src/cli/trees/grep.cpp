@@ -45,7 +45,7 @@ class pattern {
   pattern(const pattern&) = delete;
   pattern& operator=(const pattern&) = delete;
 
-  /// Why it is none; or "".
+  /// Why the pattern is invalid, or "".
   [[nodiscard]] const std::string& problem() const noexcept { return problem_; }
 
   [[nodiscard]] bool matches(std::string_view line) const {
@@ -60,13 +60,13 @@ class pattern {
   std::string problem_;
 };
 
-/// As grep has it: what is no UTF-8, or has a zero byte, is binary.
+/// As in grep(1), data is binary if it is not UTF-8 or contains a zero byte.
 bool is_text(const std::string& data) {
   return data.find('\0') == std::string::npos &&
          std::mbstowcs(nullptr, data.c_str(), 0) != static_cast<std::size_t>(-1);
 }
 
-/// What is to be printed of a node: a line each line that matches.
+/// Returns the output for one znode: a line for each matching line.
 std::string search(const std::string& path, const std::string& data, const std::deque<pattern>& what, bool names_only) {
   std::string found;
   for (std::size_t start = 0; start < data.size();) {

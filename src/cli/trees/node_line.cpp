@@ -27,7 +27,7 @@ constexpr std::array kind_names{kind_name{create_mode::persistent, "persistent"}
                                 kind_name{create_mode::ephemeral, "ephemeral"},
                                 kind_name{create_mode::container, "container"}, kind_name{create_mode::ttl, "ttl"}};
 
-// As text where a person can read it as such.
+// Stores the data as text if it is printable, and otherwise as base64.
 void put_readable(nlohmann::ordered_json& into, const std::string& data) {
   std::string one_line = data;
   std::replace_if(

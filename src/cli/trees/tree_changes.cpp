@@ -9,7 +9,7 @@ bool is_same(const node& was, const node& is) noexcept {
   return is_same_write(was, is) && was.stat.aversion == is.stat.aversion;
 }
 
-// Snapshots share what has not changed: it is passed over at its top.
+// Snapshots share their unchanged subtrees, so comparing two pointers skips such a subtree.
 void compare(const std::string& path, const cached_node* was, const cached_node* is, const change_report& report) {
   if (was == is) return;
   if (was == nullptr || is == nullptr || !is_same(*was->node, *is->node)) report(path, was, is);

@@ -56,7 +56,7 @@ If the original data does not end with a newline, the final newline that editors
 Example:
   EDITOR='code --wait' zkr edit /app/config)";
 
-/// Bytes, or "100k", or "1m".
+/// Parses a number of bytes, such as "512", "100k" or "1m".
 std::optional<std::uint64_t> parse_size(std::string_view text) {
   const auto unit = text.find_last_of("kKmM");
   if (unit == std::string_view::npos || unit + 1 != text.size()) return parse_number<std::uint64_t>(text);

@@ -38,7 +38,7 @@ struct watch_request {
   std::string path;
   bool tree = false;
   bool json_text = false;
-  std::string command;   ///< For a shell; "": none.
+  std::string command;   ///< A shell command, or "" for none.
   bool retries = false;  ///< Run `command` again if it fails.
 };
 int watch_nodes(const connection_settings& settings, const watch_request& asked, const inherited_signals& signals);

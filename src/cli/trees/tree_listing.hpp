@@ -8,7 +8,7 @@
 #include "zkrecipes/client.hpp"
 #include "zkrecipes/tree.hpp"
 
-// What commands that read whole trees share.
+// The code shared by the commands that read whole subtrees.
 namespace zkr::cli {
 
 enum class if_unreadable { include, fail };
@@ -17,13 +17,14 @@ enum class if_unreadable { include, fail };
 [[nodiscard]] result<std::vector<tree_node>> list_tree(const operations& on, std::optional<duration> timeout,
                                                        const std::string& path,
                                                        if_unreadable then = if_unreadable::include);
-/// A line on standard error for each node that may not be read. @return the exit status: `status`, unless there is one.
+/// Prints a line on standard error for each znode that may not be read. @return a failure status if there is such a
+/// znode, and otherwise `status`.
 int complain_of_unreadable(const std::vector<tree_node>& nodes, int status);
 
 /// `{"path": ..., "stat": ...}`.
 [[nodiscard]] nlohmann::ordered_json listed_json(const tree_node& which);
 
-/// Lets patterns take what is UTF-8 for characters, whatever the environment says.
+/// Makes patterns treat their input as UTF-8, whatever the locale of the environment is.
 void match_utf8() noexcept;
 
 }  // namespace zkr::cli

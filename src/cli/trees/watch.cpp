@@ -16,11 +16,11 @@
 namespace zkr::cli {
 namespace {
 
-/// What is told of a node.
+/// An event that `zkr watch` reports for a znode.
 struct node_event {
   std::string_view what;  ///< "exists", "missing"; then "created", "changed", "removed".
   std::string path;
-  std::shared_ptr<const node> now;  ///< Null: there is none.
+  std::shared_ptr<const node> now;  ///< Null if the znode does not exist.
 };
 
 /// `zkr watch`: derives events from the states that the library reports, prints them, and runs the command of --exec.

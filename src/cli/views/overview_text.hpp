@@ -8,7 +8,7 @@
 // The three formats of `zkr overview`.
 namespace zkr::cli {
 
-/// The most series that overview_metrics() gives to single recipes.
+/// The maximum total number of per-recipe series in overview_metrics().
 inline constexpr std::size_t most_recipe_series = 10'000;
 
 [[nodiscard]] std::string_view to_string(recipe_level level);

@@ -179,7 +179,6 @@ target_sources(
     transfer/import_command.cpp
     transfer/import_file.cpp
     transfer/importer.cpp
-    transfer/left_out_holds.cpp
     transfer/live_tree.cpp
     transfer/location.cpp
     transfer/mirror.cpp

@@ -1,7 +1,6 @@
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/transfer/copy_commands.hpp"
-#include "cli/transfer/left_out_holds.hpp"
 #include "cli/transfer/live_tree.hpp"
 #include "cli/transfer/source_checks.hpp"
 

@@ -5,8 +5,8 @@
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/transfer/import_file.hpp"
-#include "cli/transfer/left_out_holds.hpp"
 #include "cli/transfer/location.hpp"
+#include "cli/transfer/source_checks.hpp"
 #include "cli/transfer/whole_trees.hpp"
 #include "zkrecipes/path.hpp"
 

@@ -10,7 +10,6 @@
 #include "cli/common/signals.hpp"
 #include "cli/common/text.hpp"
 #include "cli/transfer/copy_commands.hpp"
-#include "cli/transfer/left_out_holds.hpp"
 #include "cli/transfer/live_tree.hpp"
 #include "cli/transfer/open_znodes.hpp"
 #include "cli/transfer/recipe_merges.hpp"

@@ -3,9 +3,11 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "cli/transfer/live_tree.hpp"
 #include "cli/transfer/location.hpp"
+#include "zkrecipes/tree.hpp"
 
 // Checks for problems that a copy can have although every znode was copied correctly.
 namespace zkr::cli {
@@ -23,5 +25,14 @@ namespace zkr::cli {
 
 /// Prints a warning if a quota applies to the source or one of its descendants. Quotas are stored by path, in /zookeeper.
 void warn_about_quotas(const tree_end& from, std::string_view verb);
+
+/// Returns a sentence for each reservation and each pause among `znodes` that has not expired. They are never copied,
+/// and no process would create them in the target.
+/// @param clock  The servers that have the znodes. Without them, or without a stat, nothing counts as expired.
+[[nodiscard]] std::vector<std::string> find_holds(const std::vector<tree_node>& znodes,
+                                                  const connection_settings* clock);
+
+/// Prints the result of find_holds() as warnings.
+void warn_about_holds(std::string_view verb, const std::vector<std::string>& holds);
 
 }  // namespace zkr::cli

@@ -245,7 +245,7 @@ int mirror_pass::report_holds(int status) const {
   return exit_with(
       exit_status::failure,
       "mirror: TARGET lacks the reservations and pauses of SOURCE; before clients switch to TARGET, end them "
-      "in SOURCE with zkr release or zkr resume, and run the command again");
+      "in SOURCE with zkr release or zkr resume --now, and run the command again");
 }
 
 std::string mirror_pass::done() const {

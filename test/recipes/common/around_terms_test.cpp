@@ -173,8 +173,9 @@ TYPED_TEST(leader_views, are_suspended_whenever_they_are_not_updated) {
 
 TYPED_TEST(leader_views, can_be_kept_as_a_subscription) {
   std::atomic<bool> has_leader = false;
-  const subscription kept =  // NOLINT(cppcoreguidelines-slicing): the test is about that conversion
-      this->election.observe([&](const leader_change& now) { has_leader = now.leader.has_value(); });
+  const auto note = [&](const leader_change& now) { has_leader = now.leader.has_value(); };
+  // NOLINTNEXTLINE(cppcoreguidelines-slicing): the test is about that conversion
+  const subscription kept = this->election.observe(note);
   const auto lead = this->election.campaign().value();
   EXPECT_TRUE(eventually([&] { return has_leader.load(); }));
 }

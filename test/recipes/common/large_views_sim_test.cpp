@@ -91,7 +91,7 @@ struct election_scene : scene {
   int joined = 0;
   leader_change last;
   std::string story;
-  subscription observing;
+  leader_view observing;
 };
 
 /// An election of 200 behind a slow link, whose delays show how many bytes the observer receives. A listing has 12 kB.

@@ -11,7 +11,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-struct JobSamples : ::testing::Test {
+struct job_samples : ::testing::Test {
   int write_report(job_time firing) {
     reports.push_back(firing);
     return status;
@@ -25,7 +25,7 @@ struct JobSamples : ::testing::Test {
   int status = 0;
 };
 
-TEST_F(JobSamples, a_program_that_cron_starts) {
+TEST_F(job_samples, a_program_that_cron_starts) {
   const auto program = [&] {
     // sample due
     auto nightly = zkr::job_schedule::cron("0 2 * * *", "UTC").value();  // the times and the zone of the crontab line
@@ -43,7 +43,7 @@ TEST_F(JobSamples, a_program_that_cron_starts) {
   EXPECT_EQ(std::count(reports.begin(), reports.end(), reports.front()), 1);
 }
 
-TEST_F(JobSamples, a_failed_firing_is_paused_resumed_and_retried) {
+TEST_F(job_samples, a_failed_firing_is_paused_resumed_and_retried) {
   // sample missed
   zkr::scheduled_job job(client, {.path = "/jobs/report",
                                   .schedule = schedule,

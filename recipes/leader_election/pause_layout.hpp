@@ -19,7 +19,7 @@ using zkr::detail::pause_flag;
 /// Returns the key in the name of a candidate. It is empty for other clients, for locks, and for releases before 0.8.0.
 [[nodiscard]] std::string_view key_in(std::string_view name);
 
-/// What the name `pause-<uuid>-id<key>-<seconds>s` or `pause-<uuid>-id<key>-never` says. The limit counts from the znode's ctime.
+/// The parsed name `pause-<uuid>-id<key>-<seconds>s` or `pause-<uuid>-id<key>-never`. The limit counts from the znode's ctime.
 struct pause_record {
   std::string uuid;
   std::string key;

@@ -7,8 +7,8 @@
 #include "zkrecipes/recipes/semaphore.hpp"
 #include "zkrecipes/recipes/shared_mutex.hpp"
 
-// How an acquisition of each lock begins, for a recipe that is made of locks. `done` is called on the client's inner strand, or
-// within the call; unset where patience is `once` and the lock is not to be had now. Defined by each lock's own recipe.
+// Each function starts the acquisition of one kind of lock, and is defined by that lock's recipe. Recipes that combine locks use
+// them. `done` runs on the client's inner strand, or inside the call. Its value is empty if a try-lock is blocked.
 namespace zkr::recipes {
 
 using maybe_lock = maybe<held_lock>;

@@ -96,7 +96,7 @@ bool is_handoff_request(std::string_view name) {
 
 namespace {
 
-/// A step that was killed has left no time behind, so only a waiter can find out when the limit has passed.
+/// If the last step was killed, no timestamp shows when it ended. Only a waiter can then find out that the limit has passed.
 bool has_expired(const reservation_name& name, const stat_t& stat, const znode_facts& facts) {
   if (!name.idle_limit || stat.mzxid == 0 || stat.num_children != 0 || stat.pzxid > stat.mzxid) return false;
   return std::chrono::milliseconds(facts.now_ms() - stat.mtime) >= *name.idle_limit;

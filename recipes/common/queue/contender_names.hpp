@@ -11,22 +11,24 @@
 // Recognizes the contenders for locks, permits and leaderships by their paths.
 namespace zkr::recipes::contender_names {
 
-/// A possible contender is protected from deletion like a certain one, but causes no finding and no metric.
+/// Whether the name ends like a contender's. Such a znode is protected from deletion, but causes no finding and no metric
+/// unless is_in_a_queue() also holds.
 [[nodiscard]] bool may_be_contender(std::string_view path);
-/// A contender is certain if zkrecipes, Curator, kazoo or the Go client names it so.
+/// Whether the whole name has the form that zkrecipes, Curator, kazoo or the Go client gives to a contender.
 [[nodiscard]] bool is_in_a_queue(std::string_view path);
-/// The sequence number of a certain contender. Unset for similar names, such as "clock-0000000001".
+/// Returns the sequence number of a name of that form, and nothing for similar names, such as "clock-0000000001".
 [[nodiscard]] std::optional<std::int32_t> contender_number(std::string_view name);
 [[nodiscard]] bool has_marker(std::string_view path, std::string_view marker);
 [[nodiscard]] bool is_reader(std::string_view path);
-/// An unreadable znode does not stop a holder of kazoo, and a waiter of kazoo would never learn of its deletion.
+/// Whether the contender belongs to kazoo. Such a holder does not stop when its znode becomes unreadable, and such a waiter
+/// would never learn that an unreadable znode was deleted.
 [[nodiscard]] bool is_kazoos(std::string_view path);
 /// The `own_lock_pattern` of a contender, or an empty string.
 [[nodiscard]] std::string_view own_pattern_of(std::string_view path);
 /// Returns `markers`, followed by the other own patterns that occur in `names`.
 [[nodiscard]] std::vector<std::string> with_own_patterns(std::vector<std::string> markers,
                                                          const std::vector<std::string>& names);
-/// For a sequential znode that is no known contender, returns the pattern that would match it and its like. The pattern is
+/// For a sequential znode that is no known contender, returns the pattern that would match it and others of its kind. The pattern is
 /// empty if only a unique ID, or nothing, precedes the number.
 [[nodiscard]] std::optional<std::string> stranger_pattern(std::string_view path);
 /// Whether a contender is the child of a reservation.

@@ -22,10 +22,10 @@ struct shared_listing {
   std::optional<result<queue_listing>> reply;
 };
 
-/// Likewise for the lease znodes of a semaphore.
+/// A shared listing of the lease znodes of a semaphore.
 using shared_leases = std::optional<result<reply_value>>;
 
-/// What the contenders of one client in one queue have in common.
+/// The state that the contenders of one client in one queue share.
 struct local_contenders {
   std::size_t count = 0;
   std::weak_ptr<shared_listing> listing;  ///< The one that was sent last.
@@ -56,7 +56,7 @@ class local_queues {
     if (--all_.at(queue).count == 0) all_.erase(queue);
   }
 
-  /// What the client's contenders have reported. It outlasts them.
+  /// The topics that the client's contenders have reported. They are kept after those contenders have left.
   [[nodiscard]] once_reports& reports() noexcept { return reports_; }
 
  private:

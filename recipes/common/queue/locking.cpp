@@ -14,7 +14,7 @@ namespace {
 
 using maybe_lock = maybe<held_lock>;
 
-/// @tparam Lock  held_lock, or maybe_lock for who may be told that it is taken.
+/// @tparam Lock  held_lock, or maybe_lock if the result may be that the lock is taken.
 template <typename Lock, typename Done>
 void begin(const operations& client, queue_settings at, queue_patience patience, Done done, call_options wait) {
   if (auto refusal = why_no_contender(client, at)) return done(*std::move(refusal));

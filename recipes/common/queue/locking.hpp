@@ -6,10 +6,10 @@
 #include "recipes/common/queue/queue_machine.hpp"
 #include "zkrecipes/recipes/held_lock.hpp"
 
-// What the locks that line up in a queue have in common beside their machine. `at` says who lines up, and where.
+// The calls that all locks with a contender queue share. The settings describe the queue and the contender.
 namespace zkr::recipes {
 
-/// `done` for whoever waits until there is something to hold.
+/// Adapts the handler of an acquisition that waits, whose successful result is never empty.
 template <typename Held>
 [[nodiscard]] handler<maybe<Held>> certainly(handler<Held> done) {
   return [done = std::move(done)](result<maybe<Held>> outcome) mutable {
@@ -21,15 +21,15 @@ template <typename Held>
 /// Returns the error for invalid settings or a closed client.
 [[nodiscard]] std::optional<error> why_no_contender(const operations& client, const queue_settings& at);
 
-/// `done` on the client's inner strand, or within this call.
+/// `done` runs on the client's inner strand, or inside this call.
 void start_acquisition(const operations& client, queue_settings at, queue_patience patience,
                        handler<maybe<held_lock>> done, call_options wait);
 
-/// Waits as long as `wait` allows, also where `at` says otherwise.
+/// Waits as long as `wait` allows, even if the settings describe a try-lock.
 result<held_lock> acquire(const operations& client, queue_settings at, call_options wait);
 void async_acquire(const operations& client, queue_settings at, handler<held_lock> done, call_options wait);
 
-/// Waits for the server only. Unset: another one has it or is before us.
+/// Waits only for the server. The value is empty if another contender holds the lock or is ahead in the queue.
 result<maybe<held_lock>> try_acquire(const operations& client, queue_settings at, call_options wait);
 void async_try_acquire(const operations& client, queue_settings at, handler<maybe<held_lock>> done, call_options wait);
 

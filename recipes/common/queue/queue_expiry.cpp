@@ -9,7 +9,7 @@
 //
 // The idle time before our znode was created is the difference of two of the servers' timestamps. From then on, we add
 // up the timers during which the reservation has not changed, so no wall clock matters to a contender that waits.
-// Safety rests on neither: the server refuses the deletion if a step is running, or if one has started since our read.
+// Safety depends on neither, because the server rejects the deletion if a step is running, or if one has started since our read.
 namespace zkr::recipes {
 
 struct queue_machine::idle_reservation {

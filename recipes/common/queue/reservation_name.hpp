@@ -12,7 +12,7 @@
 // agree on them, so they never change. See recipes/mutex/PROTOCOL.md.
 namespace zkr::recipes {
 
-/// What the label `for-<key>-<token>-<seconds or never>-` says.
+/// The parsed label `for-<key>-<token>-<seconds or never>-`.
 struct reservation_name {
   std::string key;
   std::int64_t token = 0;

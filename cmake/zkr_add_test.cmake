@@ -3,7 +3,7 @@
 #   A GoogleTest program; each of its tests is a ctest of its own, in test/unit/wire named unit.wire.<suite>.<test> and
 #   labelled unit. TIMEOUT bounds one test (60 s) and is scaled by ZKRECIPES_TEST_TIME_FACTOR, which the test sees as
 #   ZKR_TEST_TIME_FACTOR in its environment. ONE_THREAD: it has no more; there is nothing in it for the thread sanitizer.
-#   LIBZOOKEEPER: it is about that transport (docs/client/transports.md); all others hold for each, and run with this build's,
+#   LIBZOOKEEPER: it is about that transport (zkr::client_transport); all others hold for each, and run with this build's,
 #   ZKRECIPES_TEST_TRANSPORT. FRESH: each test wants a process in which nothing has happened yet.
 #
 #   A build without libzookeeper leaves out the LIBZOOKEEPER programs. It reports any other test as skipped if the test fails because

@@ -23,6 +23,7 @@ foreach(
         broker_registry
         service_discovery
         basics
+        session
         unknown_outcome
         watch
         transaction

@@ -1,7 +1,6 @@
 // basics HOSTS: creates, reads, updates, lists, watches and deletes znodes.
-#include <future>
 #include <iostream>
-#include <memory>
+#include <string>
 #include <zkrecipes/client.hpp>
 
 int main(int argc, char** argv) try {
@@ -10,9 +9,12 @@ int main(int argc, char** argv) try {
     return 2;
   }
 
-  // sample
-  auto client = zkr::client::connect({.hosts = argv[1]}).value();
+  const std::string hosts = argv[1];
+  // sample connect
+  auto client = zkr::client::connect({.hosts = hosts}).value();  // "zk1:2181,zk2:2181"
+  // end
 
+  // sample
   // Create two znodes. The second is ephemeral: the server deletes it when this session ends.
   client.create("/example-app", "one").value();
   client.create("/example-app/worker", "10.0.0.7:8080", {.mode = zkr::create_mode::ephemeral}).value();
@@ -29,20 +31,29 @@ int main(int argc, char** argv) try {
   const zkr::child_list children = client.children("/example-app").value();
   for (const std::string& name : children.names) std::cout << "child " << name << '\n';
 
-  // Set a one-shot watch. Its handler runs on a library thread when the znode changes.
-  const auto fired = std::make_shared<std::promise<zkr::watch_event>>();
-  auto event = fired->get_future();
-  const auto on_change = [fired](const zkr::watch_event& change) { fired->set_value(change); };
-  client.exists("/example-app/worker", {.watch = on_change}).value();
-
-  // Delete the znodes, children first. The first deletion triggers the watch.
+  // Delete the znodes, children first.
   client.remove("/example-app/worker").value();
-  std::cout << "watch: " << zkr::to_string(event.get().type) << '\n';
   client.remove("/example-app").value();
+  // end
 
-  // An error is a value that you can inspect. A missing znode is the error no_node.
-  const auto found = client.exists("/example-app");
-  if (!found && found.error().code() == zkr::errc::no_node) std::cout << "deleted\n";
+  // sample missing
+  const auto found = client.get("/example-app");
+  if (found) {
+    std::cout << found->data << '\n';
+  } else if (found.error().code() == zkr::errc::no_node) {
+    std::cout << "the znode does not exist\n";
+  } else {
+    std::cerr << found.error().message() << '\n';
+  }
+  // end
+
+  // sample once
+  client.create("/example-flag").value();
+  const auto on_change = [](const zkr::watch_event& event) {
+    std::cout << event.path + ": " + std::string(zkr::to_string(event.type)) + '\n';
+  };
+  client.exists("/example-flag", {.watch = on_change}).value();
+  client.remove("/example-flag").value();  // triggers the watch
   // end
 } catch (const std::exception& problem) {
   std::cerr << problem.what() << '\n';

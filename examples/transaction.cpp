@@ -10,16 +10,13 @@ int main(int argc, char** argv) try {
   }
 
   auto client = zkr::client::connect({.hosts = argv[1]}).value();
+  // sample
   for (const auto* account : {"/example-anna", "/example-bert"}) {
     const auto created = client.create(account, "100");
-    if (!created && created.error().code() != zkr::errc::node_exists) {
-      std::cerr << created.error().message() << '\n';
-      return 1;
-    }
+    if (!created && created.error().code() != zkr::errc::node_exists) created.value();  // throws
   }
 
   for (;;) {
-    // sample
     const auto from = client.get("/example-anna").value();
     const auto to = client.get("/example-bert").value();
 
@@ -27,21 +24,13 @@ int main(int argc, char** argv) try {
     move.set("/example-anna", std::to_string(std::stoi(from.data) - 10), from.stat.version)
         .set("/example-bert", std::to_string(std::stoi(to.data) + 10), to.stat.version);
     const auto moved = client.commit(std::move(move));
-    // end
-
-    if (moved) {
-      std::cout << "moved 10\n";
-      return 0;
-    }
-    // Another client wrote first, so nothing was changed. Read again.
-    if (moved.error().code() == zkr::errc::bad_version) continue;
-
-    // If the connection was lost, error::outcome() is unknown and the transaction may have been applied. Do not simply
-    // start over in that case; unknown_outcome.cpp shows how to retry safely.
-    std::cerr << moved.error().message() << '\n';
-    return 1;
+    if (moved) break;
+    if (moved.error().code() != zkr::errc::bad_version) moved.value();  // throws; after bad_version, read again
   }
+  // end
+  std::cout << "moved 10\n";
 } catch (const std::exception& problem) {
+  // If the connection was lost, the transaction may have been applied. unknown_outcome.cpp shows how to retry safely.
   std::cerr << problem.what() << '\n';
   return 1;
 }

@@ -1,9 +1,9 @@
 // watch HOSTS: follows a znode's data across reconnects and expired sessions.
+#include <atomic>
 #include <chrono>
-#include <future>
 #include <iostream>
 #include <string>
-#include <utility>
+#include <thread>
 #include <zkrecipes/client.hpp>
 
 using namespace std::chrono_literals;
@@ -21,10 +21,8 @@ int main(int argc, char** argv) try {
     return 1;
   }
 
-  std::promise<void> seen_green;
-  bool done = false;
   // sample
-  // The handler runs on a library thread, so it must not make blocking calls. Use the async_ functions in it.
+  std::atomic<bool> green = false;  // the handler runs on a library thread
   const zkr::subscription watching = client.watch("/example-config", [&](const zkr::node_change& change) {
     if (change.problem) {
       std::cout << "cannot be read: " << change.problem->message() << '\n';
@@ -32,14 +30,18 @@ int main(int argc, char** argv) try {
       std::cout << "the znode does not exist\n";
     } else {
       std::cout << "version " + std::to_string(change.node->stat.version) + ": " + change.node->data + '\n';
-      if (change.node->data == "colour=green" && !std::exchange(done, true)) seen_green.set_value();
+      green = change.node->data == "colour=green";
     }
   });
   // end
 
   const auto set = client.set("/example-config", "colour=green").value();
   std::cout << "set version " + std::to_string(set.version) + '\n';
-  return seen_green.get_future().wait_for(30s) == std::future_status::ready ? 0 : 1;
+  for (auto waited = 0ms; waited < 30s; waited += 10ms) {
+    if (green) return 0;
+    std::this_thread::sleep_for(10ms);
+  }
+  return 1;
 } catch (const std::exception& problem) {  // `watching` is destroyed by now, so its handler no longer runs
   std::cerr << problem.what() << '\n';
   return 1;

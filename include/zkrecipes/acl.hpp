@@ -31,6 +31,9 @@ inline constexpr std::int32_t all = 31;
 }  // namespace perms
 
 /// One entry of a znode's ACL. It gives a set of permissions to one identity.
+///
+/// For example, `{perms::read, "digest", digest_id("ann", password)}` lets ann read. The ID of an "x509" identity has the components of the
+/// certificate's subject in reverse order, without spaces between them.
 struct acl_entry {
   std::int32_t perms = 0;  ///< The permissions, as a combination of the bits in zkr::perms.
   std::string scheme;      ///< Authentication scheme, such as "world", "auth", "digest", "ip", "sasl" or "x509".
@@ -60,6 +63,9 @@ struct identity {
 [[nodiscard]] const acl_list& read_acl();
 /// Returns the ACL that gives all permissions to the identities that the creating client has authenticated as
 /// (`ZOO_CREATOR_ALL_ACL`).
+///
+/// A server expands this ACL in each operation of a transaction. With a long identity, a transaction near client_options::max_request_bytes
+/// can thus become too large for Apache ZooKeeper to read back from its log. Keep such transactions well below that limit.
 [[nodiscard]] const acl_list& creator_all_acl();
 
 /// Computes the ID that stands for a user in an ACL entry with the scheme "digest". The result is

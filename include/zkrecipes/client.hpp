@@ -15,6 +15,24 @@ namespace zkr {
 ///
 /// @par Thread safety
 /// All member functions are thread-safe. Do not move or destroy a client while another thread uses that object.
+/// @par Where handlers run
+/// A handler runs on its executor, or inside a call that you made for it. No destructor starts one. These calls can run a handler:
+/// - A blocking call of config_value or config_store runs your parser or validator on the calling thread, possibly while other handlers
+///   run. If the client is destroyed meanwhile, the call may also run that configuration's observers.
+/// - A call after the client's destruction runs its own handler, unless earlier handlers still wait in your executor.
+/// - An operation of an empty or moved-from client runs its own handler, and so does an async_connect() that fails at once.
+///
+/// The library destroys a handler in the same places, or in the call that ends it, such as the destructor of its subscription. A handler
+/// may therefore hold the last `shared_ptr` to the object that owns the client or the subscription.
+/// @par In a forked child
+/// - grant::held() is false, no token fires, operations fail with `closed`, and releases and destructors do nothing.
+/// - The child's own client can commit transaction::only_while() with the parent's lock. With a grant of `lease_node`, that fails with
+///   `ownership_lost`.
+/// - Views keep their last data, and report `suspended` and `closed`.
+/// - Connections, ports and file locks are closed, as on `exec`. Only libzookeeper's descriptors stay open.
+/// - A zkr::server can only return its address. Start another on its port or directory only after the parent has exited.
+/// - After `vfork` or a raw `clone`, only `exec` is allowed. A child of a library thread inherits its blocked signals, so use `posix_spawn`
+///   there, with `POSIX_SPAWN_SETSIGMASK` and an empty mask.
 class client : public operations {
  public:
   /// Creates a client and connects it to ZooKeeper.
@@ -33,7 +51,7 @@ class client : public operations {
   /// - `unsupported`: TLS was requested, but the program is not linked with it. Or `close_on_crash` is set, and the
   ///   companion process cannot run; see docs/operating/failover.md.
   /// - `invalid_state`: another client has locked `session_file`.
-  /// - `io_error`: `session_file` cannot be used, or the system lacks resources. libzookeeper can abort instead; see docs/client/transports.md.
+  /// - `io_error`: `session_file` cannot be used, or the system lacks resources. libzookeeper can abort instead; see zkr::client_transport.
   /// @par Blocking
   /// The call blocks until there is a session, unless client_options::start is start_mode::background.
   [[nodiscard]] static result<client> connect(client_options options, call_options wait = {});
@@ -48,8 +66,13 @@ class client : public operations {
   /// Ends this client as the destructor does, then takes over the session of `other`. A handler of this client may be
   /// the last owner of this object. The session of `other` is then closed too.
   client& operator=(client&& other) noexcept;
-  /// Closes the client as close() does, and waits for its callbacks on the library's threads. Afterwards, those threads
-  /// run none of its callbacks, and it never calls an executor again. docs/client/process.md has the whole rule.
+  /// Closes the client as close() does, and waits for its callbacks on the library's threads. Afterwards, those threads run none of its
+  /// callbacks, and it never calls an executor again. If a handler destroys the client, the remaining handlers run after that handler has
+  /// returned. If a callback outlasts the wait (see client_options::close_timeout), the destructor reports `timed_out` to
+  /// observer::on_background_error() and returns.
+  ///
+  /// Do not destroy a client in the callback of a grant's stop token, because the tokens of other clients wait meanwhile. In an observer,
+  /// the destructor can deadlock, or return while callbacks are still running.
   ~client();
 
   /// Replaces the list of servers.
@@ -76,7 +99,8 @@ class client : public operations {
   /// Returns the ticket with which another process can resume this session (see client_options::resume).
   ///
   /// close() and the destructor close the session. It can be resumed only if this process exits without them, for
-  /// example because it is killed or calls `_exit`, and only until the session times out.
+  /// example because it is killed or calls `_exit`, and only until the session times out. The next client with the same
+  /// client_options::session_file closes it too.
   ///
   /// @par Errors
   /// - `session_lost`: the client has no session at the moment.
@@ -101,8 +125,8 @@ class client : public operations {
   /// callback. If a server responds in time, the session's ephemeral znodes are gone when it returns. A client that has
   /// such znodes tries the other servers if it has no connection, or if its server does not respond within a quarter
   /// of that time. Calling the function again has no effect. Other clients need the library's threads, so in the
-  /// callback of a grant's stop token it waits only briefly (see docs/client/process.md), and in an observer on a
-  /// library thread it only starts to close the session.
+  /// callback of a grant's stop token it waits for at most 100 ms, which lets its request leave, so you may exit afterwards. If several
+  /// clients close there within a second, the later calls wait less. In an observer on a library thread, it only starts to close the session.
   void close() noexcept;
   /// Asynchronous form of close(). The client accepts no more calls when this one returns, and `done` runs on its executor when the
   /// connection has been closed too. `wait` limits only the wait for `done` (default: client_options::close_timeout).

@@ -18,7 +18,7 @@ namespace zkr {
 /// An executor with a file descriptor that `epoll`, libuv or Qt can wait on. Pass it as client_options::callback_executor,
 /// and call run_pending() whenever descriptor() is readable.
 ///
-/// In a forked child, the executor starts empty, and has a new descriptor with the same number.
+/// In a forked child, the executor starts empty, and has a new descriptor with the same number. Add it to a new `epoll` set.
 ///
 /// @par Thread safety
 /// All member functions are thread-safe.

@@ -42,7 +42,7 @@ class session_ticket {
   /// `io_error`: the message names the file and the system error.
   [[nodiscard]] result<void> save(const std::string& file) const;
   /// Reads a ticket that save() wrote. The file of a release before 0.6.0 lacks the timeout, so a client closes its
-  /// session instead of resuming it.
+  /// session instead of resuming it. To keep that session, append a line such as `timeout 20000`, in milliseconds.
   ///
   /// @par Errors
   /// - `io_error`: the file cannot be read.

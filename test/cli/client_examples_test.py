@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the examples of docs/client/client.md and docs/client/errors.md. Usage: client_examples_test.py ZKR EXAMPLES_DIRECTORY"""
+"""Runs the examples of client.md, sessions.md and errors.md in docs/client. Usage: client_examples_test.py ZKR EXAMPLES_DIRECTORY"""
 
 import http.client
 import json
@@ -21,9 +21,16 @@ class example_test(tool_test):
 
 class basics(example_test):
     def test_it_does_each_operation_and_leaves_nothing_behind(self):
-        expected = "data one, version 0\nversion 1\nchild worker\nwatch: removed\ndeleted\n"
+        expected = "data one, version 0\nversion 1\nchild worker\nthe znode does not exist\n/example-flag: removed\n"
         self.assertEqual(self.run_example("basics"), (0, expected, ""))
         self.assertEqual(self.succeeds("ls", "/"), "zookeeper\n")
+
+
+class session(example_test):
+    def test_it_creates_its_chroot(self):
+        example = self.start(str(EXAMPLES / "example_session"), self.servers + "/app")
+        self.assertEqual((example.wait(), example.err()), (0, ""))
+        self.assertEqual(self.succeeds("ls", "/"), "app\nzookeeper\n")
 
 
 class unknown_outcome(example_test):

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the table of docs/reference/server_settings.md on Apache ZooKeeper. Usage: server_settings_test.py ZKR"""
+"""Runs the table of settings in docs/reference/compatibility.md on Apache ZooKeeper. Usage: server_settings_test.py ZKR"""
 
 import concurrent.futures
 import re
@@ -9,7 +9,7 @@ from pathlib import Path
 from local_ensemble import local_ensemble
 from tool import FACTOR, TOOL, wait_until
 
-PAGE = (Path(__file__).resolve().parents[2] / "docs/reference/server_settings.md").read_text("utf-8")
+PAGE = (Path(__file__).resolve().parents[2] / "docs/reference/compatibility.md").read_text("utf-8").partition("## Server settings")[2]
 ROWS = [(re.findall("`(.*?)`", settings), name.strip(" `")) for settings, name in re.findall(r"(?m)^\| (`.*?) \|(.*?)\|", PAGE)]
 USES = (["elect", "/app/election", "--", "true"], ["lock", "/app/lock", "--", "true"], ["status"], ["check"], ["doctor"], ["watch"])
 # The other settings show on a single server.

@@ -15,7 +15,7 @@ struct difference {
   std::string_view reason;
 };
 
-// All that the conformance tests let the bundled server do otherwise. docs/reference/server-fidelity.md tells users of each, under
+// All that the conformance tests let the bundled server do otherwise. README.md lists each, under
 // the same name (test/structure/check_differences.py compares).
 constexpr std::array differences{
     difference{"auth-in-order", "every client accepts replies in order; Apache lets this one overtake by chance"},

@@ -59,10 +59,10 @@ TEST_F(kerberos, takes_a_service_with_a_realm_and_recovers_when_the_key_of_the_s
 
 TEST_F(kerberos, as_the_manual_has_it) {
   const auto hosts = realm.hosts();
-  const auto place = [&](const char*) { return realm.keytab(); };
+  const auto keytab_path = realm.keytab();
   // sample kerberos
   zkr::client_options options{.hosts = hosts};  // use the host names of the servers' Kerberos principals
-  options.kerberos = zkr::kerberos_options{.principal = "alice", .keytab = place("alice.keytab")};
+  options.kerberos = zkr::kerberos_options{.principal = "alice", .keytab = keytab_path};
   options.default_acl = zkr::creator_all_acl();
   // end
   EXPECT_TRUE(connect(options));

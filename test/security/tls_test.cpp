@@ -311,16 +311,15 @@ TEST_F(tls, samples_of_the_manual) {
   auto demanding = wish();
   demanding.sasl = true;
   const secure_server zookeeper(demanding);
-  const auto place = [&](const std::string& file) { return folder / file; };
-  std::filesystem::copy(ours.file(), place("ca.pem"));
-  std::filesystem::copy(alice, place("me.pem"));
+  const std::string ca_path = ours.file();
+  const std::string certificate_path = alice;
   const std::string hosts = zookeeper.hosts();
   const std::string password = "secret";
   // sample tls
-  zkr::client_options options{.hosts = hosts};                          // "zk1:2281,zk2:2281"
-  options.tls = zkr::tls_options{.ca_file = place("ca.pem"),            // CAs that sign the servers' certificates
-                                 .certificate_file = place("me.pem")};  // client certificate and key, if required
-  options.default_acl = zkr::creator_all_acl();                         // a certificate is a credential
+  zkr::client_options options{.hosts = hosts};                           // "zk1:2281,zk2:2281"
+  options.tls = zkr::tls_options{.ca_file = ca_path,                     // "/etc/zk/ca.pem"
+                                 .certificate_file = certificate_path};  // with its key, if the servers require it
+  options.default_acl = zkr::creator_all_acl();                          // a certificate is a credential
   // end
   // sample login
   options.login = zkr::login_options{.user = "bob", .password = password};

@@ -58,7 +58,7 @@ std::vector<exploration_subject> known_subjects() {
   return all;
 }
 
-/// The seeds that test/mutants/README.md and the regression tests name are not among these.
+/// The seeds that the regression tests name are not among these.
 constexpr bool has_rare_events(std::uint64_t seed) noexcept { return seed > 10'000 && seed % 7 == 0; }
 /// Every recipe must survive the events of a real network.
 constexpr bool has_real_network(std::uint64_t seed) noexcept { return seed > 10'000 && seed % 7 == 3; }

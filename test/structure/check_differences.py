@@ -2,7 +2,7 @@
 """Checks that what the conformance tests let the bundled server do otherwise is what the documents tell of.
 
 Usage: check_differences.py PROJECT_ROOT. Each point of test/conformance/differences.cpp has a reason, stands in the table
-of docs/reference/server-fidelity.md, and is asked for by a test; and the other way round. The tests that test/conformance/README.md
+of test/conformance/README.md, and is asked for by a test; and the other way round. The tests that this page
 names exist. Prints breaches; exit status 1 if there is one.
 """
 
@@ -19,7 +19,7 @@ def names_of_tests(files):
 def problems_of(root):
     tests = root / "test/conformance"
     table = dict(re.findall(r'difference\{"([a-z-]+)",\s*"([^"]*)"\}', (tests / "differences.cpp").read_text("utf-8")))
-    told = set(re.findall(r"^\| `([a-z-]+)` \|", (root / "docs/reference/server-fidelity.md").read_text("utf-8"), re.MULTILINE))
+    told = set(re.findall(r"^\| `([a-z-]+)` \|", (root / "test/conformance/README.md").read_text("utf-8"), re.MULTILINE))
     asked = {point for file in tests.glob("*_test.cpp")
              for point in re.findall(r'differs\("([^"]*)"\)', file.read_text("utf-8"))}
     for point in sorted(set(table) | told | asked):
@@ -28,7 +28,7 @@ def problems_of(root):
         elif not table[point]:
             yield f"{point}: there is no reason"
         if point not in told:
-            yield f"{point}: docs/reference/server-fidelity.md does not tell of it"
+            yield f"{point}: test/conformance/README.md does not tell of it"
         if point not in asked:
             yield f"{point}: no test asks for it"
     text = (tests / "README.md").read_text("utf-8")

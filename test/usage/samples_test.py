@@ -28,6 +28,7 @@ sys.argv[1:] = [word for word in sys.argv[1:] if not word.startswith("/")]
 ELSEWHERE = {
     "examples/epoll_primary.hpp": "its test starts its own server",
     "examples/epoll_primary_test.cpp": "it starts its own server",
+    "examples/session.cpp": "it starts in the background, which the other client does not follow, and reads no data",
     "examples/my_recipe/once.cpp": "competing clients run it in the simulation",
     "test/recipes/common/application_sim_test.cpp": "it runs in the simulation",
     "test/sim/own_write_test.cpp": "it runs in the simulation",

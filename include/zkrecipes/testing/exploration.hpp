@@ -5,7 +5,7 @@
 ///
 /// An *exploration* runs several contenders under a random schedule of faults, checks every invariant after each event,
 /// and shrinks a failing schedule to the steps that matter. This header is for advanced use, mainly to test custom
-/// recipes. See docs/client/simulation.md.
+/// recipes. See docs/recipes/own_recipe.md.
 
 #include <array>
 #include <bitset>

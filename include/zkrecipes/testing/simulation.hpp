@@ -3,7 +3,7 @@
 /// @file
 /// Deterministic simulation of clients and servers in virtual time.
 ///
-/// See docs/client/simulation.md.
+/// See docs/client/testing.md.
 
 #include <chrono>
 #include <cstddef>
@@ -99,7 +99,7 @@ enum class login_failure : std::uint8_t {
 ///
 /// Only asynchronous calls work, and blocking ones fail with `would_deadlock`. Clients start with
 /// start_mode::background. Time advances only in run_for() and run_until(). The simulation must outlive its clients.
-/// See docs/client/simulation.md.
+/// See docs/client/testing.md.
 ///
 /// @par Thread safety
 /// The class is not thread-safe. Use a simulation and its clients from one thread.
@@ -123,7 +123,8 @@ class simulation {
     /// simulation::server_count(). By default, clients use all servers.
     virtual void use_servers(std::vector<std::size_t> servers) = 0;
 
-    /// Kills the process, like `kill -9`. Its connections close, and none of its code runs again.
+    /// Kills the process, like `kill -9`. Its connections close, and none of its code runs again. A pending call never
+    /// completes, and its handler is destroyed with the simulation at the latest.
     virtual void crash() = 0;
     /// Replaces the process with a new one on the same host, killing it first if necessary. Network cuts stay in
     /// effect. Call connect() again to get a client.

@@ -28,15 +28,15 @@ TEST(ServerSamples, server_with_a_fault) {
   auto server = zkr::server::start({.tick_time = 50ms}).value();
   std::string hosts = server.connect_string();  // "127.0.0.1:41453"
   // end
-  auto client = zkr::client::connect({.hosts = hosts}).value();
-  client.create("/locks").value();
 
   // sample fault
+  auto client = zkr::client::connect({.hosts = hosts}).value();
+  client.create("/locks").value();
   auto rule =
       server.faults()
           .add({.at = zkr::fault_point::create, .action = zkr::fault_action::close_after, .path_prefix = "/locks/"})
           .value();
-  auto created = client.create("/locks/a");  // is applied, and its client learns nothing of it
+  auto created = client.create("/locks/a");  // the server applies it, but the reply is lost
   bool happened = server.faults().wait(rule, 1, 10s);
   server.faults().clear();
   // end

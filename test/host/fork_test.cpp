@@ -26,7 +26,7 @@
 #include "zkrecipes/recipes/tree_cache.hpp"
 #include "zkrecipes/testing/server_fixture.hpp"
 
-// A forked child inherits nothing that is alive. See "Child processes" in docs/client/process.md.
+// A forked child inherits nothing that is alive. See "In a forked child" in zkrecipes/client.hpp.
 namespace zkr::testing::fork_rule {
 
 using namespace std::chrono_literals;

@@ -9,7 +9,7 @@
 
 #include "zkrecipes/pollable_executor.hpp"
 
-// Checks where and how often handlers run, and where they are destroyed. docs/client/process.md states the rule.
+// Checks where and how often handlers run, and where they are destroyed. zkrecipes/client.hpp states the rule.
 namespace zkr::testing::random_programs {
 
 /// The steps of a program, and its violations of the rule. It is thread-safe.

@@ -13,7 +13,7 @@
 namespace zkr::testing {
 namespace {
 
-// The tests use OpenSSL before the library does, so they have to ask for what the library would; see docs/client/security.md.
+// The tests use OpenSSL before the library does, so they have to ask for what the library would; see zkr::tls_options.
 [[maybe_unused]] const int openssl_outlives_main = OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
 
 constexpr long day = 24L * 60 * 60;

@@ -27,7 +27,7 @@ struct acl_use {
   bool keeps_readers = false;
 };
 
-/// Chooses the ACL of a command's new znodes by the rule in docs/client/security.md, and stores it in `acl`, which holds the
+/// Chooses the ACL of a command's new znodes by the rule in `zkr acl --help`, and stores it in `acl`, which holds the
 /// value of --acl. Prints an error if the rule yields no ACL, if the server rejects the ACL, or if it would lock this client
 /// out. With --acl, prints a warning for each znode of `relied_on` that others may change although `acl` would not let them.
 /// Changes nothing on the server. @return an exit status.

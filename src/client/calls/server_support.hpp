@@ -31,7 +31,7 @@ struct traffic {
 };
 
 /// Learns which optional request types the servers lack, and decides how each request is sent. It lives as long as the
-/// client, does no I/O and is not thread-safe. docs/reference/compatibility.md describes the rules.
+/// client, does no I/O and is not thread-safe. docs/design/connecting.md describes the rules.
 ///
 /// A server shows that it lacks a request type in one of three ways:
 /// - ClickHouse Keeper is recognized by its handshake and publishes feature flags, so it never gets such a request.

@@ -12,7 +12,7 @@
 
 namespace zkr::detail {
 
-/// Enforces the rule for a client's handlers, which docs/client/process.md states. The dispatcher owns the client's strands and
+/// Enforces the rule for a client's handlers, which zkrecipes/client.hpp states. The dispatcher owns the client's strands and
 /// its share of the threads. It knows every open completion, and completes them when the client closes. When the client is
 /// destroyed, it separates the strands from their executors. All members are thread-safe.
 class dispatcher {

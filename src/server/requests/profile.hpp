@@ -16,7 +16,7 @@ enum class compatibility : std::uint8_t { v3_8, v3_9, v3_5, v3_8_4, optimized_wa
 }
 
 /// How one kind of server behaves on the wire. The default values are those of the default profile.
-/// docs/reference/compatibility.md names the upstream source of each difference.
+/// zkrecipes/server_compatibility.hpp lists the differences.
 struct profile {
   // Request types that not every server supports.
   bool create2 = true;

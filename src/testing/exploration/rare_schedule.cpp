@@ -135,7 +135,7 @@ class event_author {
     }
   }
 
-  /// The faults go up to the limits of docs/client/sessions.md.
+  /// The faults go up to the limits of docs/design/connecting.md.
   void hinder_reconnect(step one) {
     auto& world = into_.world;
     world.least_latency = simulation_options().least_latency;

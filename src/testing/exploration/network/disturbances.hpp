@@ -20,7 +20,7 @@ class disturbances {
   /// connection, a short silence and the client's own traffic cannot.
   [[nodiscard]] bool explain_loss(std::size_t whom, duration now) const;
   /// Whether a delay of more than T/20 has hit a grant before its lease had the full reserve (see
-  /// docs/client/sessions.md). `disconnected` is when the participant last lost a connection.
+  /// docs/design/connecting.md). `disconnected` is when the participant last lost a connection.
   [[nodiscard]] bool explain_early_loss(std::size_t whom, duration granted, duration disconnected, duration now) const;
   /// Whether a fault other than a closed connection can have delayed the participant since `from`.
   [[nodiscard]] bool explain_delay(std::size_t whom, duration from) const;

@@ -1,5 +1,5 @@
 // cluster HOSTS broker ID PORT | cluster HOSTS route PARTITION: a small Kafka-style cluster. Its brokers register, share the
-// partitions of a topic, and follow a live configuration. See docs/getting_started/tutorial_cluster.md.
+// partitions of a topic, and follow a live configuration. See docs/getting_started/broker.md.
 #include <charconv>
 #include <chrono>
 #include <cstdint>
@@ -82,19 +82,20 @@ std::int64_t batch_size(const zkr::config_view& settings) {
   return value == settings.content->end() ? 1 : number_in(value->second, 1);
 }
 
-// sample
 zkr::result<void> run_broker(zkr::client& client, int id, int port, bool restarts, const std::stop_token& stop) {
   const std::string name = "broker " + std::to_string(id);
   zkr::broker_registry registry(client);
   const zkr::broker_info info{.endpoints = {{.listener = "PLAINTEXT", .host = "127.0.0.1", .port = port}}};
   const auto registered = registry.register_broker(id, info, {.stop = stop}).value();
 
+  // sample
   zkr::config_store settings(client, {.path = "/config/orders"});
   const auto loaded = settings.start({.stop = stop});
   if (!loaded && loaded.error().code() != zkr::errc::no_node) loaded.value();  // the configuration may come later
   const zkr::subscription following = settings.observe([&](const zkr::config_view& now) {
     if (batch_size(now) != 1) say(name + ": batch size " + std::to_string(batch_size(now)));
   });
+  // end
 
   const auto owned = std::make_shared<logs>(name);  // shared with the callbacks, which run on another thread
   const std::string address = "127.0.0.1:" + std::to_string(port);
@@ -116,7 +117,6 @@ zkr::result<void> run_broker(zkr::client& client, int id, int port, bool restart
   if (left) say(name + ": left");
   return left;
 }
-// end
 
 zkr::result<void> run_router(zkr::client& client, int number, const std::stop_token& stop) {
   zkr::partition_observer routes(client, topic);

@@ -21,7 +21,7 @@ int main(int argc, char** argv) try {
   std::cerr << "leading, fencing token " << token << '\n';
 
   if (lead.held()) {
-    if (pauses) (void)std::raise(SIGSTOP);  // the worst moment for a pause: after the check, and before the write
+    if (pauses) (void)std::raise(SIGSTOP);  // the worst moment for a stall: after the check, and before the write
 
     std::cout << "UPDATE unfenced SET price = " << price << ";\n";
     std::cout << "BEGIN; CALL check_token(" << token << "); UPDATE fenced SET price = " << price << "; COMMIT;\n";

@@ -44,12 +44,13 @@ int main(int argc, char** argv) try {
     return 2;
   }
   int steps = argc == 3 ? std::stoi(argv[2]) : 3;
+  const auto has_work = [&] { return steps-- > 0; };
   auto client = zkr::client::connect({.hosts = argv[1], .session_timeout = 6s}).value();
 
   // sample
   const std::string znode = wait_until_first(client);  // sequential
   const zkr::grant lease = zkr::lease_node(client, znode, {.remove_on_release = true}).value();
-  for (; steps > 0 && lease.go_on(); --steps) work(lease.fencing_token());
+  while (lease.go_on() && has_work()) work(lease.fencing_token());
   // end
   std::cout << "stopped" << std::endl;
 } catch (const std::exception& problem) {

@@ -119,7 +119,10 @@ class client : public operations {
   /// Closes the session. All pending operations fail with errc::closed.
   ///
   /// The client first stores the checkpoints, tasks and results that recipes have accepted, for at most half of
-  /// client_options::close_timeout. Pending operations can still succeed during that time. See docs/recipes/recipes.md.
+  /// client_options::close_timeout. Pending operations can still succeed during that time.
+  /// It also completes the deletions that recipes have begun, and puts back tasks that you have not received. Raise the
+  /// timeout if a member has thousands of partitions. Work that is not stored in time fails, or goes to
+  /// observer::on_background_error() if it has no handler. The destructor does the same.
   ///
   /// The function returns within client_options::close_timeout, and you may call it from any thread, including a
   /// callback. If a server responds in time, the session's ephemeral znodes are gone when it returns. A client that has

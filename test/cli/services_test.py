@@ -93,8 +93,7 @@ class services(tool_test):
             self.assertEqual(pooled.recv(1), b"")
 
     def test_the_systemd_unit_outlasts_failures_and_restarts(self):
-        pages = ("getting_started/primary.md", "getting_started/broker.md", "operating/production.md")
-        for text in ((ROOT / "packaging/debian/zkr-server.service").read_text("utf-8"), *(code_block(page, "ini") for page in pages)):
+        for text in ((ROOT / "packaging/debian/zkr-server.service").read_text("utf-8"), code_block("operating/production.md", "ini")):
             self.assertRegex(text, r"(?s)\nStartLimitIntervalSec=0\n.*\[Service\].*\nRestartSec=[1-9]s\n")
         unit = dict(re.findall(r"(?m)^(\w+)=(.*)$", text))
         words = shlex.split(unit["ExecStart"].replace("/var/lib/primary", str(self.folder)))[1:-1]

@@ -20,6 +20,7 @@ from servers import reserve_port
 from tool import FACTOR, PLAIN, TOOL, background, wait_until
 
 DOCS = Path(__file__).resolve().parents[2] / "docs/getting_started"
+RESERVATIONS = DOCS.parent / "recipes/reservations.md"
 EXAMPLES = Path(sys.argv.pop(1)).resolve()
 STEP = re.compile(r"^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?", re.DOTALL | re.MULTILINE)
 COMPILATION = re.compile(r"^g\+\+ -std=c\+\+20 examples/(\w+)\.cpp -o (\w+) .*$", re.MULTILINE)
@@ -29,6 +30,11 @@ def pattern_of(line):
     line = re.sub(r"\d{4}-\d\d-\d\dT[\d:.]+Z( +[\d.]+s)?", "...", line)
     pattern = ".*".join(re.escape(part) for part in line.split("..."))
     return re.compile("^" + re.sub(r"(token|epoch|offset)\\ \d+", r"\1 [0-9]+", pattern) + "$", re.MULTILINE)
+
+
+def step_with(words: str, text: str) -> tuple[str, str]:
+    """Returns the first step of a page whose commands contain these words."""
+    return next(step for step in STEP.findall(text) if words in step[0])
 
 
 class tutorials(unittest.TestCase):
@@ -82,9 +88,6 @@ class tutorials(unittest.TestCase):
     def test_registering_brokers(self):
         self.follow("broker.md")
 
-    def test_building_a_cluster(self):
-        self.follow("tutorial_cluster.md")
-
     def test_protecting_a_batch_job(self):
         self.follow("job.md")
 
@@ -93,22 +96,28 @@ class tutorials(unittest.TestCase):
         times, command = re.search(r"^```crontab\n.*\n((?:\S+ ){5}) cd \S+ && (.*)$", text, re.MULTILINE).groups()
         self.assertIn(f"--schedule '{times.strip()}'", command)
         self.start_shell()
-        for step in STEP.findall(text)[:2]:  # the script and the server
-            self.run_step(*step)
-        run = command.replace("make-report", "echo done")
+        for words in "zkr server", "cat > publish.sh":
+            self.run_step(*step_with(words, text))
+        run = command.replace("make-report", "sh publish.sh echo done")
         # The run deletes the draft of an earlier run, but not that of a later one.
         self.run_step(f"touch .draft-1 .draft-9999 && {run} && cat report-* && echo .draft-*\n", "...: published\ndone\n.draft-9999")
         late = "ZKR_ID=late ZKR_FENCING_TOKEN=99 ZKR_SCHEDULED=test ZKR_STEP={} sh publish.sh true"
         self.run_step(f"{late.format(10)} && ! {late.format(9)}\n", "late: a later run has published")
 
+    def test_the_first_commands_for_reservations_and_shared_locks(self):
+        self.start_shell()
+        self.run_step(*step_with("zkr server", (DOCS / "job.md").read_text("utf-8").replace("21810", str(reserve_port()))))
+        for page, output in (RESERVATIONS, "migrating\nrolling out"), (RESERVATIONS.with_name("sharing.md"), "Curator waits\nkazoo waits"):
+            self.run_step(step_with("zkr lock", page.read_text("utf-8"))[0], output)
+
     def start_pipeline(self):
         """Each step logs its name and its fence. `load-orders` hangs while the file `hang` exists, and then names its zkr."""
         text = (DOCS / "job.md").read_text("utf-8").replace("21810", str(reserve_port()))
         # The session of a step stays if its companion is killed too.
-        steps = STEP.findall(text.replace("zkr server", f"zkr server --tick-time 500ms --max-session-timeout {4 * FACTOR}s"))
+        text = text.replace("zkr server", f"zkr server --tick-time 500ms --max-session-timeout {4 * FACTOR}s")
         self.start_shell()
-        for step in steps[:2] + [one for one in steps if "pipeline.sh" in one[0]]:
-            self.run_step(*step)
+        self.run_step(*step_with("zkr server", text))
+        self.run_step(*step_with("cat > pipeline.sh", RESERVATIONS.read_text("utf-8")))
         self.run_step("""
             mkdir bin && PATH=$PWD/bin:$PATH
             echo 'shift; exec env -i PATH="$PATH" sh -c "echo \\$\\$ > remote; exec $*"' > bin/ssh

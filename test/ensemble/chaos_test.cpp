@@ -11,7 +11,7 @@
 #include "support/child_process.hpp"
 #include "support/eventually.hpp"
 
-// The rule of docs/recipes/leases.md on three real servers under faults: nobody claims a lease beyond the first moment at which any
+// The rule of docs/design/leases.md on three real servers under faults: nobody claims a lease beyond the first moment at which any
 // member shows that the node is gone, no session ends within the margin, and no two hold at one moment.
 //
 // ZKR_TEST_CHAOS_RUNS: how often each case is run (2). ZKR_CHAOS_SEED: of the faults' times and lengths.

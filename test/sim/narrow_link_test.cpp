@@ -11,7 +11,7 @@
 #include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/recipes/tree_cache.hpp"
 
-// The limits in docs/recipes/leases.md, at the default session timeout: how much a holder may move over its connection.
+// The limits in docs/design/core.md, at the default session timeout: how much a holder may move over its connection.
 namespace zkr::testing::narrow_link_test {
 namespace {
 

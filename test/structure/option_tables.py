@@ -11,7 +11,7 @@ FUNCTION = re.compile(COMMENT + r"^  \[\[nodiscard\]\] [^;]*;\n", re.MULTILINE)
 DETACHED_COMMENT = re.compile(r"^  /// @var (?P<name>\w+)\n" + COMMENT, re.MULTILINE)
 # Code in backticks, the file name of a page, or a C++ name that a comment leaves without backticks for Doxygen to link.
 NOT_PROSE = re.compile(r"`[^`]*`|(?P<page>docs/[\w/-]+\.md)|(?P<name>\b(?:\w+(?:(?:::|_)\w+)+(?:\(\))?|\w+\(\)))")
-# A table gives this as the default, and docs/recipes/recipes.md explains it.
+# A table gives this as the default, and docs/client/security.md explains it.
 EMPTY_ACL = " If it is empty, client_options::default_acl is used."
 UNITS = {"microseconds": "µs", "milliseconds": "ms", "seconds": "s", "minutes": "min", "hours": "h"}
 

@@ -37,7 +37,7 @@ class client_access {
     if (!session) return session.error();
     return session_ticket(session->id, session->password, session->timeout);
   }
-  /// Whether the lease of the session, on which all grants depend, is valid now (docs/recipes/leases.md). Only the part
+  /// Whether the lease of the session, on which all grants depend, is valid now (docs/design/leases.md). Only the part
   /// of the lease before `limit`, by the client's clock, counts.
   [[nodiscard]] static bool lease_in_force(const client& of, time_point limit = no_deadline) {
     const auto& core = recipe_access::core(of);

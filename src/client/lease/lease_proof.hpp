@@ -7,7 +7,7 @@
 
 namespace zkr::detail {
 
-/// What a reply proves about its session (docs/recipes/leases.md).
+/// What a reply proves about its session (docs/design/leases.md).
 enum class lease_proof : std::uint8_t {
   nothing,  ///< The request may not have been processed. The reply neither renews nor ends a lease.
   heard,    ///< The connected server has seen the session's activity.

@@ -6,7 +6,7 @@
 
 namespace zkr::detail {
 
-/// Decides when the client leaves a server that does not answer a heartbeat (docs/recipes/leases.md). It reads no
+/// Decides when the client leaves a server that does not answer a heartbeat (docs/design/leases.md). It reads no
 /// clock.
 ///
 /// The client leaves after T/3. If holders would be warned before the next server has renewed their lease, it leaves

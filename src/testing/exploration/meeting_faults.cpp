@@ -130,7 +130,7 @@ void draw_meeting_faults(dice& random, exploration_schedule& into) {
   into.world.most_latency = milliseconds(2 + static_cast<int>(random.below(8)));
   const auto ticks = 2 + random.below(3);
   into.session_timeout = static_cast<int>(ticks) * into.world.tick_time;
-  // Let the ensemble tolerate a server that is silent for longer than T. docs/recipes/leases.md does not forbid that.
+  // Let the ensemble tolerate a server that is silent for longer than T. docs/design/leases.md does not forbid that.
   if (random.one_in(2)) into.world.sync_limit = ticks + 1 + random.below(ticks);
   into.spectator = random.one_in(2);
   author(random, into).write();

@@ -32,7 +32,7 @@
 #include "zkrecipes/recipes/tree_cache.hpp"
 #include "zkrecipes/recipes/work_queue.hpp"
 
-// The rules of docs/recipes/recipes.md that hold for all recipe objects and all grants. A new recipe or grant needs one entry below.
+// The rules of docs/recipes/promises.md and grant.hpp for all recipe objects and all grants. A new recipe or grant needs one entry below.
 namespace zkr::testing::shared_rules_test {
 namespace {
 

@@ -32,7 +32,7 @@ bulk_loads::bulk_loads(const exploration_schedule& schedule, simulation& world, 
   create_znodes();
 }
 
-// The sizes go up to the limits of docs/recipes/leases.md.
+// The sizes go up to the limits of docs/design/core.md.
 void bulk_loads::draw_sizes() {
   dice random(schedule_.world.seed ^ 0xb01dU);
   const auto within = [&](duration span) { return std::min(largest_bulk_znode, bytes_within(schedule_.world, span)); };

@@ -6,7 +6,7 @@ import sys
 
 import report
 
-PAGES = ("docs/reference/benchmarks.md", "docs/operating/fast_failover.md", "README.md", "bench/README.md")
+PAGES = ("docs/reference/benchmarks.md", "README.md", "bench/README.md")
 
 
 class Pages:

@@ -3,7 +3,7 @@
 /// @file
 /// Hooks for logging and metrics.
 ///
-/// See docs/client/observability.md.
+/// See docs/operating/overview.md.
 
 #include <cstddef>
 #include <string_view>
@@ -20,7 +20,7 @@ struct machine_step;
 
 /// Receives a client's internal events, for logging and metrics. Override the functions that you need; the defaults do
 /// nothing. Install it with client_options::observer, where it replaces the default observer, which prints background
-/// errors on standard error.
+/// errors on standard error and measures nothing.
 ///
 /// @par Thread safety
 /// The functions are called from any of the library's threads, possibly at the same time, so they must be thread-safe.
@@ -56,6 +56,10 @@ class observer {
   /// Called after a recipe's state machine has handled an event, for tracing. See recipes::machine_step.
   virtual void on_machine_step(const recipes::machine_step& step) { (void)step; }
   /// Reports a failure that has no caller to return to, such as a failed cleanup or a release in a destructor.
+  ///
+  /// A client without an observer prints these errors and the exceptions of handlers on standard error, which never raises
+  /// SIGPIPE. It prints a repeated error only once per minute, limits the total rate, and counts the rest in a line with
+  /// `event=background_errors_omitted`. To silence the client, pass an observer that overrides nothing.
   virtual void on_background_error(const error& problem) { (void)problem; }
   /// Reports that a user callback threw an exception. `what` is the exception's message.
   virtual void on_callback_exception(std::string_view what) { (void)what; }

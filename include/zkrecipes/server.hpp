@@ -72,6 +72,9 @@ struct server_options {
   bool allow_reconfig = false;
   /// Whether a write that exceeds a hard quota (`byteHardLimit` or `countHardLimit` under `/zookeeper/quota`) fails
   /// with `quota_exceeded`. Usage is tracked either way.
+  ///
+  /// A znode is subject to its own quota, or else to that of its nearest ancestor. A quota on the root is ignored. The
+  /// server checks a transaction against the usage before that transaction.
   bool enforce_quota = false;
   /// The digest ID of the super user, who bypasses all ACLs. Compute it with digest_id(). If it is empty, there is no
   /// super user. A value without a colon is rejected with `invalid_argument`.
@@ -88,13 +91,15 @@ struct server_options {
   ///
   /// Each line has the form `user_NAME="PASSWORD"` with an optional semicolon, as in the `Server` section of Apache's
   /// `jaas.conf`, and `#` starts a comment. The file should have mode 0600. The server reads it at startup, and fails
-  /// with `io_error` if it is unreadable or with `invalid_argument` if it is malformed.
+  /// with `io_error` if it is unreadable or with `invalid_argument` if it is malformed. User names cannot contain `@` or `/`.
   std::string sasl_users_file = {};
   /// Whether clients must authenticate with SASL before any other request (`sessionRequireClientSASLAuth`). Other
   /// clients are disconnected with `session_closed_require_auth`. This option requires `sasl_users_file`.
   bool require_sasl = false;
   /// The server's certificate and trusted CAs. If they are set, the server also listens on `tls_port`. TLS requires the
   /// `zkrecipes_tls` library.
+  ///
+  /// The server accepts TLS 1.2 and 1.3 with the default cipher suites of OpenSSL.
   std::optional<tls_options> tls = std::nullopt;
   client_certificates certificates = client_certificates::demanded;  ///< Whether TLS clients need a certificate.
   /// The TLS port. With 0, the system picks a free port, which server::secure_port() returns.
@@ -105,8 +110,9 @@ struct server_options {
   /// The directory for snapshots and transaction logs in Apache ZooKeeper's formats (`dataDir`). It is created if it is
   /// missing. If it is empty, the data is kept only in memory.
   ///
-  /// The server locks the directory. Apache ZooKeeper ignores that lock, so never run it on the same directory at the
-  /// same time.
+  /// The server locks the directory, which keeps a second server out except on NFS. Apache ZooKeeper ignores that lock, so
+  /// never run it on the same directory at the same time. Only the server's user and group can read the files and the
+  /// directory `version-2` that it creates. An existing directory keeps its mode.
   std::string data_dir = {};
   /// The directory for transaction logs (`dataLogDir`). If it is empty, `data_dir` is used.
   std::string data_log_dir = {};
@@ -124,7 +130,7 @@ struct server_options {
   /// server has closed its port and all connections, and has acknowledged no write that might be lost. The function
   /// must not call the server.
   std::function<void(const error&)> on_failure = {};
-  /// Receives each log message as one line of printable ASCII in the form `event=NAME key=value`. docs/operating/server.md lists
+  /// Receives each log message as one line of printable ASCII in the form `event=NAME key=value`. docs/reference/formats.md lists
   /// the events.
   ///
   /// The function runs on the server's thread, or on the caller's thread during server::start() and server::stop(). The

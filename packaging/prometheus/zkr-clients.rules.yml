@@ -1,4 +1,4 @@
-# Prometheus alert rules for programs that use zkr::prometheus_observer. See "Logging and metrics" in the manual.
+# Prometheus alert rules for programs that use zkr::prometheus_observer. See "Monitoring" in the manual.
 # A counter with labels appears only with its first event, which increase() does not see. The `unless` term covers that case.
 groups:
   - name: zkr-clients

@@ -1,4 +1,4 @@
-# Prometheus alert rules for the output of `zkr overview --prometheus`. See "Monitoring recipes" in the manual.
+# Prometheus alert rules for the output of `zkr overview --prometheus`. See "Monitoring" in the manual.
 # They assume that each scrape target monitors one ensemble, and that the output is renewed every minute.
 groups:
   - name: zkr-recipes

@@ -1,4 +1,4 @@
-# Prometheus alert rules for the output of `zkr check --prometheus`. See "Logging and metrics" in the manual.
+# Prometheus alert rules for the output of `zkr check --prometheus`. See "Monitoring" in the manual.
 # They assume that each scrape target monitors one ensemble.
 groups:
   - name: zkr-servers

@@ -112,7 +112,7 @@ class backup(local_ensemble):
         self.restore_each_kind_of_backup(True)
 
     def test_a_standalone_server_goes_back_to_an_earlier_state(self):
-        """Follows "Restoring an earlier state" in docs/tool/tool_servers.md."""
+        """Follows "Restoring an earlier state" in docs/operating/backup.md."""
         for keys in ["dataDir"], ["dataDir", "dataLogDir"]:
             home, port = self.folder / keys[-1], free_ports(1)
             self.env["ZKR_SERVERS"] = f"127.0.0.1:{port}"

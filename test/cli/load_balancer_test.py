@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Follows docs/operating/load_balancer.md, with HAProxy and three hosts. Usage: load_balancer_test.py ZKR"""
+"""Follows docs/operating/production.md, with HAProxy and three hosts. Usage: load_balancer_test.py ZKR"""
 
 import os
 import re

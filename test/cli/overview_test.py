@@ -114,7 +114,8 @@ class listing(fleet_test):
 
         metrics = self.succeeds("overview", "--prometheus")
         names = set(re.findall(r"# TYPE (\w+)", metrics)) | {"zkr_recipe_finding"}
-        self.assertEqual(set(re.findall(r"`(zkr_\w+)", (ROOT / "docs/operating/overview.md").read_text())), names)
+        section = (ROOT / "docs/operating/overview.md").read_text().split("## Exporting metrics to Prometheus")[1].split("\n## ")[0]
+        self.assertEqual(set(re.findall(r"`(zkr_\w+)", section)), names)
         self.assertLessEqual(set(re.findall(r"zkr_\w+", (RULES / "zkr-recipes.rules.yml").read_text())), names)
 
     def test_ordinary_znodes_with_suggestive_names_are_no_recipes(self):
@@ -442,7 +443,7 @@ class formats(fleet_test):
     def test_the_manual_lists_every_code(self):
         source = "".join(path.read_text() for path in (ROOT / "src/cli/status").glob("*.cpp"))
         codes = set(re.findall(r'(?:recipe_level::\w+,\s+|warn\()"(\w+)"', source)) | set(re.findall(r'"(job_\w+)"', source))
-        table = (ROOT / "docs/operating/overview.md").read_text().split("## Problems and warnings")[1].split("\n## ")[0]
+        table = (ROOT / "docs/reference/formats.md").read_text().split("## Findings of `zkr overview`")[1].split("\n## ")[0]
         self.assertEqual({code for cell in re.findall(r"(?m)^\| (`.*?) \|", table) for code in re.findall(r"\w+", cell)}, codes)
 
 

@@ -69,7 +69,7 @@ class services(tool_test):
         service.settimeout(0.2)
         check = reserve_port()
         primary = self.candidate("host-1", "--http", f"127.0.0.1:{check}")
-        text = re.sub(r" *server [bc] .*\n", "", code_block("operating/load_balancer.md", "text"))
+        text = re.sub(r" *server [bc] .*\n", "", code_block("operating/production.md", "text"))
         rise, fall = map(int, re.search(r"rise (\d+) fall (\d+)", text).groups())
         self.assertGreater(rise, fall)
         for old, new in ((":8000", f"{self.folder}/front"), (" 8008", f" {check}"), ("10.0.0.1:8080", f"127.0.0.1:{service.getsockname()[1]}")):

@@ -11,7 +11,7 @@ from contenders_test import relay
 from operators_test import FORBIDDEN, operators_test, srvr
 from tool import TOOL, wait_until
 
-PAGE = Path(__file__).resolve().parents[2] / "docs/operating/production.md"
+PAGE = Path(__file__).resolve().parents[2] / "docs/operating/failover.md"
 
 
 def uri_in(advice):

@@ -164,7 +164,7 @@ TEST_F(observed, renewals_of_a_held_lease_tell_what_was_left) {
   EXPECT_TRUE(lead.release());
 }
 
-// What docs/client/observability.md shows, as it is there.
+// What docs/operating/overview.md shows, as it is there.
 TEST_F(observed, samples) {
   const std::string hosts = zookeeper.connect_string();
   {

@@ -109,7 +109,7 @@ zkr_add_test(sim_large_trees ONE_THREAD large_tree_test.cpp TIMEOUT 180 LIBS zkr
 zkr_add_test(sim_settings ONE_THREAD settings_test.cpp TIMEOUT 300 LIBS zkr_subjects zkrecipes_testing)
 
 if(TARGET sim_exploration)
-  target_compile_definitions(sim_exploration PRIVATE "ZKR_PRODUCTION_PAGE=\"${PROJECT_SOURCE_DIR}/docs/operating/production.md\"")
+  target_compile_definitions(sim_exploration PRIVATE "ZKR_TIMEOUTS_PAGE=\"${PROJECT_SOURCE_DIR}/docs/operating/failover.md\"")
 endif()
 
 add_library(zkr_lease_figures STATIC EXCLUDE_FROM_ALL lease_figures.cpp)

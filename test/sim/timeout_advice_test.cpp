@@ -28,7 +28,7 @@ struct table_row {
 };
 
 std::vector<table_row> read_table() {
-  std::ifstream page(ZKR_PRODUCTION_PAGE);
+  std::ifstream page(ZKR_TIMEOUTS_PAGE);
   std::string line;
   while (std::getline(page, line) && !line.starts_with("| server configuration |")) {
   }

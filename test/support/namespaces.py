@@ -10,7 +10,7 @@ from pathlib import Path
 
 OWN_ADDRESS = "10.0.0.254"
 UNSHARE = ["unshare", *["--map-root-user"] * (os.geteuid() != 0), "--net", "--pid", "--mount-proc", "--kill-child"]
-TUTORIAL = Path(__file__).resolve().parents[2] / "docs/operating/load_balancer.md"
+TUTORIAL = Path(__file__).resolve().parents[2] / "docs/operating/production.md"
 BACKEND = """
 import contextlib, socket, sys
 listener = socket.create_server(("", 8080))

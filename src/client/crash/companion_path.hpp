@@ -6,7 +6,7 @@
 
 namespace zkr::detail {
 
-/// Returns the path of the program `zkr-companion`. docs/operating/failover.md lists the places that are searched.
+/// Returns the path of the program `zkr-companion`. client_options::close_on_crash lists the places that are searched.
 /// @par Errors  unsupported: it was not found.
 [[nodiscard]] result<std::string> find_companion();
 

@@ -12,7 +12,6 @@ int main(int argc, char** argv) try {
   }
 
   auto client = zkr::client::connect({.hosts = argv[1]}).value();
-  // sample
   zkr::broker_registry registry(client);
 
   zkr::broker_info here;
@@ -21,13 +20,14 @@ int main(int argc, char** argv) try {
   const zkr::registration registered = registry.register_broker(std::stoi(argv[2]), here, {.timeout = 1min}).value();
   const auto now = registered.status();
   std::cout << "broker " << argv[2] << ", epoch " << now.czxid << ", registered " << now.generation << " times\n";
-  // end
 
+  // sample
   const auto brokers = registry.brokers().value();
   for (const auto& one : brokers) {
     const auto& endpoint = one.info.endpoints.front();
     std::cout << "broker " << one.id << " at " << endpoint.host << ':' << endpoint.port << '\n';
   }
+  // end
 } catch (const std::exception& problem) {
   std::cerr << problem.what() << '\n';
   return 1;

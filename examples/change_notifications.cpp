@@ -16,14 +16,13 @@ int main(int argc, char** argv) try {
   }
 
   auto client = zkr::client::connect({.hosts = argv[1]}).value();
-  zkr::ensure_path(client, "/example-config/topics/orders").value();
   // sample
-  zkr::change_notifications changes(client,
-                                    {.path = "/example-config/changes", .prefix = "config_change_", .retention = 1h});
+  zkr::change_notifications changes(client, {.path = "/example-config/changes", .prefix = "config_change_"});
 
-  // The change and its notification are one transaction. It is applied at most once, even if the reply is lost.
+  zkr::ensure_path(client, "/example-config/topics/orders").value();
   const auto change = zkr::transaction().set("/example-config/topics/orders", "retention.ms=86400000");
   const std::int64_t zxid = changes.publish("topics/orders", change).value();
+  // end
 
   // A reader, which would normally run in another process:
   std::promise<void> heard;
@@ -35,7 +34,6 @@ int main(int argc, char** argv) try {
       if (one.czxid == zxid && std::exchange(waiting, false)) heard.set_value();
     }
   });
-  // end
   return heard.get_future().wait_for(30s) == std::future_status::ready ? 0 : 1;
 } catch (const std::exception& problem) {
   std::cerr << problem.what() << '\n';

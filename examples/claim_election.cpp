@@ -18,12 +18,12 @@ int main(int argc, char** argv) try {
     return 0;
   }
   std::cout << "leading, fencing token " << claim.ours->fencing_token() << '\n';
+  // end
 
   // The server applies this transaction only if this process is still the leader.
   zkr::transaction write;
   write.only_while(*claim.ours).create("/example-plan-", "...", {.mode = zkr::create_mode::persistent_sequential});
   const auto written = client.commit(std::move(write));
-  // end
   if (written) {
     std::cout << "wrote " << written->back().path << '\n';
   } else if (written.error().code() == zkr::errc::ownership_lost) {

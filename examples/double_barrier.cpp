@@ -1,6 +1,7 @@
 // double_barrier HOSTS COUNT ID: starts and finishes together with COUNT - 1 other processes that have other IDs.
 #include <chrono>
 #include <iostream>
+#include <string>
 #include <zkrecipes/recipes/double_barrier.hpp>
 
 using namespace std::chrono_literals;
@@ -12,8 +13,10 @@ int main(int argc, char** argv) try {
   }
 
   auto client = zkr::client::connect({.hosts = argv[1]}).value();
+  const int count = std::stoi(argv[2]);
+  const std::string id = argv[3];
   // sample
-  zkr::double_barrier round(client, {.path = "/example-round", .member_count = std::stoi(argv[2]), .id = argv[3]});
+  zkr::double_barrier round(client, {.path = "/example-round", .member_count = count, .id = id});
 
   zkr::barrier_member inside = round.enter({.timeout = 1min}).value();  // waits until all members have entered
   std::cout << "all are in" << std::endl;

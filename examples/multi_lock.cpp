@@ -16,7 +16,7 @@ int main(int argc, char** argv) try {
   zkr::multi_lock accounts(client);
   accounts.add(zkr::mutex_options{.path = "/example-accounts/7"});
   accounts.add(zkr::mutex_options{.path = "/example-accounts/1"});
-  zkr::held_locks locks = accounts.acquire({.timeout = 1min}).value();  // acquires the locks in path order
+  zkr::held_locks locks = accounts.acquire({.timeout = 1min}).value();
   if (locks.held()) std::cout << "both are locked\n";
   // end
 } catch (const std::exception& problem) {

@@ -9,9 +9,9 @@ int main(int argc, char** argv) {
     return 2;
   }
 
-  // sample
   return zkr::run_job([&](const std::stop_token& stop) -> zkr::result<void> {  // SIGTERM fires `stop`
     auto client = zkr::client::connect({.hosts = argv[1]}, {.stop = stop}).value();
+    // sample
     zkr::semaphore licences(client, {.path = "/example-licences", .permits = 2});
     zkr::permit licence = licences.acquire({.stop = stop}).value();  // waits until a permit is free
     for (int step = 1; step <= 3; ++step) {
@@ -20,6 +20,6 @@ int main(int argc, char** argv) {
       std::cout << "step " << step << '\n';
     }
     return licence.release();  // fails if the permit was lost
+    // end
   });
-  // end
 }

@@ -12,16 +12,15 @@ int main(int argc, char** argv) try {
   }
 
   auto client = zkr::client::connect({.hosts = argv[1]}).value();
-  // sample
   zkr::service_discovery services(client, {.base_path = "/example-services"});
   const zkr::service_registration here =
       services.register_service({.name = "shop", .address = "10.0.0.7", .port = std::stoi(argv[2])}, {.timeout = 1min})
           .value();
 
+  // sample
   zkr::service_provider shops = services.provide("shop").value();  // keeps a live list of the instances
   if (const auto shop = shops.pick()) {                            // needs no request
     std::cout << "use " << shop->instance.address << ':' << shop->instance.port.value_or(80) << '\n';
-    // If the instance does not respond, call shops.note_failure(*shop) and pick again.
   }
   // end
 } catch (const std::exception& problem) {

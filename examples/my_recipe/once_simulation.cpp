@@ -11,7 +11,6 @@ namespace {
 
 using namespace zkr::testing;
 
-// sample simulation
 /// Each process asks for one job after another. No job may be given to two processes.
 class once_work final : public exploration_work {
  public:
@@ -62,17 +61,18 @@ class once_work final : public exploration_work {
 const exploration_subject once{.name = "once", .work = [](const simulation& world, const exploration_schedule&) {
                                  return std::unique_ptr<exploration_work>(std::make_unique<once_work>(world));
                                }};
-// end
 
 }  // namespace
 
 int main(int argc, char** argv) {
   const auto seeds = argc > 1 ? std::strtoull(argv[1], nullptr, 10) : 200;
+  // sample
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
     const auto run = play(once, draw_schedule(seed));
     if (!run.violated) continue;
     std::cerr << timeline(play(once, shrink(once, run.schedule, run.violated->invariant)));
     return 1;
   }
+  // end
   std::cout << seeds << " seeds passed\n";
 }

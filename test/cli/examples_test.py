@@ -195,7 +195,10 @@ class examples(tool_test):
         self.assertEqual(self.succeeds("ls", "/example-licences/leases"), "")
 
     def test_scheduled_job(self):
-        self.assertEqual(self.run_example("scheduled_job", self.servers), (0, "working, attempt 1\n" * 2, ""))
+        example = self.start(FOLDER / "example_scheduled_job", self.servers)
+        wait_until(lambda: example.out().startswith("working, attempt 1\n" * 2), "two runs")
+        example.send(signal.SIGTERM)
+        self.assertEqual((example.wait(), example.err()), (0, ""))
 
     def test_multi_lock(self):
         for _ in range(2):

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The contract of docs/recipes/views.md for the commands that watch. Usage: views_test.py ZKR"""
+"""The contract of freshness.hpp for the commands that watch. Usage: views_test.py ZKR"""
 
 import os
 import subprocess

@@ -15,7 +15,7 @@ from pathlib import Path
 from check_options import OPTIONS_BLOCK
 
 # Recipes that share a page. Every other recipe NAME is described in docs/recipes/NAME.md.
-SHARED_PAGES = {"node_cache": "caches", "tree_cache": "caches"}
+SHARED_PAGES = {"node_cache": "caches", "tree_cache": "caches", "config_value": "config_store", "double_barrier": "barrier"}
 
 
 def sections_of(page: str) -> dict[str, str]:
@@ -37,7 +37,7 @@ def problems_of_page(page: str, recipe: str, header: str) -> Iterator[str]:
     if f"struct {recipe}_options " in header and recipe not in [block["name"] for block in OPTIONS_BLOCK.finditer(sections["Options"])]:
         yield (f"the section Options needs the lines <!-- brief options: {recipe} --> and <!-- end -->; add them, and run "
                "check_options.py --update")
-    if "Errors" not in sections and f"/{recipe}.hpp)" not in page:
+    if f"/{recipe}.hpp)" not in page:
         yield f"the page must link to {recipe}.hpp, which lists the errors"
 
 

@@ -91,16 +91,15 @@ TEST_F(lockable_mutexes, a_free_lock_is_acquired_however_short_the_timeout) {
 
 TEST_F(lockable_mutexes, sample) {
   auto& client = one;
-  ASSERT_TRUE(client.create("/index"));
+  bool was_held = false;
+  const auto rebuild_index = [&](const std::stop_token& lost) { was_held = !lost.stop_requested(); };
   // sample lockable
   zkr::lockable_mutex mutex(client, {.path = "/app/index-lock"}, [] { std::puts("lost the index lock"); });
 
   const std::scoped_lock guard(mutex);  // throws if the lock cannot be acquired
-  zkr::transaction write;
-  write.only_while(mutex.current()).set("/index", "42");
-  const auto written = client.commit(std::move(write), {.stop = mutex.current().lost()});
+  rebuild_index(mutex.current().lost());
   // end
-  EXPECT_TRUE(written);
+  EXPECT_TRUE(was_held);
 }
 
 }  // namespace

@@ -30,6 +30,7 @@ ELSEWHERE = {
     "examples/epoll_primary_test.cpp": "it starts its own server",
     "examples/session.cpp": "it starts in the background, which the other client does not follow, and reads no data",
     "examples/my_recipe/once.cpp": "competing clients run it in the simulation",
+    "examples/my_recipe/once_simulation.cpp": "it runs in the simulation",
     "test/recipes/common/application_sim_test.cpp": "it runs in the simulation",
     "test/sim/own_write_test.cpp": "it runs in the simulation",
     "test/sim/exploration_test.cpp": "competing clients run it in the simulation",
@@ -64,6 +65,7 @@ LAST_OUTPUT = {
     "examples/leader.cpp": r"fencing token \d+\n",
     "examples/primary.cpp": r"fencing token \d+\n",
     "examples/primary_client.cpp": r"the primary is .*\n",
+    "examples/scheduled_job.cpp": r"working, attempt \d+\n",
 }
 # These examples read the server's address from the environment.
 ENVIRONMENT = {

@@ -30,6 +30,9 @@ struct barrier_options {
 /// A call starts when the client's earlier calls of set() and lift() on the same barrier have ended. These two functions need
 /// the READ, CREATE and DELETE permissions on the barrier's parent.
 ///
+/// While set() or lift() runs, the barrier has an ephemeral sibling whose name starts with `_guard_`. The guarantees
+/// about lagging servers and unknown outcomes apply only to the calls of this library.
+///
 /// @par Thread safety
 /// All member functions are thread-safe.
 class barrier {

@@ -48,10 +48,11 @@ struct change_notifications_options {
   /// The prefix of the notifications' names. It must not be empty or contain a slash. Children with other names are
   /// reported to the client's observer.
   std::string prefix = "change_";
-  /// Readers delete notifications that are this much older than the newest one, by the server's clock, in batches. If it is unset,
-  /// they delete nothing. If it is zero or negative, they keep only the newest one.
+  /// How long notifications are kept. Readers delete those that are this much older than the newest one, by the
+  /// server's clock, in batches. If it is unset, they delete nothing. If it is zero or negative, they keep only the
+  /// newest one.
   time_limit retention = std::chrono::minutes(15);
-  /// The parent of the marker znodes (receipts) with which publishers resolve lost replies. It is created as a
+  /// The parent of the marker znodes with which publishers resolve lost replies. It is created as a
   /// persistent znode, and must not be under `path`. If it is empty, it is `path` with the suffix `-receipts`.
   std::string receipts = {};
   /// ACL for the notifications and marker znodes. It must give this client the write permission. If it is empty,
@@ -80,6 +81,8 @@ class change_notifications {
   /// the transaction was not applied. A change is therefore never announced twice, unless another client deletes the
   /// marker.
   ///
+  /// If the first call has to retry, its marker stays until the session ends.
+  ///
   /// @param data The notification's data.
   /// @param update The writes to announce, with any checks and transaction::only_while() conditions. It may be empty.
   /// @param wait Timeout (default: 15 s) and stop token.
@@ -107,6 +110,9 @@ class change_notifications {
   /// The subscription survives reconnects and session expiry. Every new subscription starts from the oldest
   /// notification. Reports are never coalesced or dropped; they queue in memory if the handler is slow. If the ensemble
   /// is restored from a backup or rebuilt, the subscription goes on, and reports that it may have missed notifications.
+  ///
+  /// The reader skips a notification that it may not read, and may report that 10 s late. Without persistent watches,
+  /// it lists all retained names at each change.
   ///
   /// @param handler Runs on the client's executor. The first report comes as soon as the parent znode has been read,
   ///   even if it is empty or does not exist.

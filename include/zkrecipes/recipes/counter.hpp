@@ -32,7 +32,8 @@ struct counter_options {
   std::string path;
   /// The value of a new counter, also if its znode was created beforehand without data. It must fit the format.
   std::int64_t initial = 0;
-  counter_format format = counter_format::int64;  ///< The encoding. All clients of a counter must use the same one.
+  /// The encoding of the number. All clients of a counter must use the same one.
+  counter_format format = counter_format::int64;
   /// ACL for the counter's znode and the marker znodes under it. It must give this client the read, write, create and
   /// delete permissions. If it is empty, client_options::default_acl is used.
   acl_list acl = {};
@@ -62,6 +63,12 @@ struct counter_change {
 /// ends before that is resolved.
 ///
 /// A znode that another client has emptied has no number until you call set(). An update that would overflow the format is rejected. See docs/recipes/counter.md.
+///
+/// An object applies its calls in order, and those that wait at the same time share one write. With a round trip of
+/// 10 ms, the default timeout of 15 s allows for about 1,000 clients that add at once.
+///
+/// Data in the wrong format is an error, except that counter_format::int32 cannot tell four characters from a number.
+/// Curator and kazoo may apply one of their own additions twice after a lost reply.
 ///
 /// @par Thread safety
 /// All member functions are thread-safe. Copies share their marker znodes.
@@ -106,6 +113,9 @@ class counter {
   /// IDs can be skipped. That happens after an error, and if the session ends before an addition is resolved, in which
   /// case the function reserves another block.
   ///
+  /// IDs also repeat if the znode is a container, or if you copy a counter whose znode was emptied. That copy looks
+  /// new, and restarts at counter_options::initial.
+  ///
   /// @param count The number of IDs, at least 1.
   /// @param wait Timeout (default: 15 s) and stop token.
   /// @par Errors
@@ -115,6 +125,8 @@ class counter {
   void async_allocate(std::int64_t count, handler<id_block> done, call_options wait = {});
 
   /// Sets the counter to `value`, regardless of its current value. This also repairs a znode that was emptied.
+  ///
+  /// For such a repair, pass a number above every ID that was allocated.
   ///
   /// @par Errors
   /// The errors of add().

@@ -3,7 +3,7 @@
 /// @file
 /// A barrier with which a group of processes starts and finishes together.
 ///
-/// See docs/recipes/double_barrier.md.
+/// See docs/recipes/barrier.md.
 
 #include <cstdint>
 #include <memory>
@@ -20,8 +20,10 @@ struct double_barrier_options {
   /// How many members must enter before any of them proceeds. You must set it to at least 1, and to the same number for
   /// all members.
   int member_count = 0;
-  /// The member's name, which must not be empty. Members with the same ID count once, so give each member its own ID, and
-  /// keep it across restarts. It is the data of the member's znode, so any client with the read permission can see it.
+  /// The member's name. It must not be empty. Members with the same ID count once, so give each member its own ID, and
+  /// keep it across restarts. A member that waits beside another znode with its ID reports `node_exists` to
+  /// observer::on_background_error(). The ID is the data of the member's znode, so any client with the read permission
+  /// can see it.
   std::string id;
   /// ACL for the members' znodes and the `ready` znode. It must give all members the read and write permissions. If
   /// it is empty, client_options::default_acl is used.
@@ -56,6 +58,11 @@ class [[nodiscard]] barrier_member {
   /// Leaves the barrier, and waits until all members that were inside at the time of the call have left. A member whose
   /// session ends counts as having left.
   ///
+  /// A lagging server may not yet know of a member that has just replaced a crashed one.
+  ///
+  /// If you replace members, always pass a timeout. By the time a replacement calls this function, the others may have
+  /// left, and one of them may already have entered for the next round. The two then wait for each other.
+  ///
   /// @param wait Timeout (default: no limit) and stop token.
   /// @par Errors
   /// - `timed_out`, `cancelled`, with outcome::unknown: the znode is deleted in the background, so the others do not
@@ -85,7 +92,11 @@ class [[nodiscard]] barrier_member {
 ///
 /// The layout is that of Curator's `DistributedDoubleBarrier`: an ephemeral znode with a unique name for each member, and
 /// a `ready` znode once all have entered. A `ready` znode left over from a round whose members all crashed is
-/// recognized as stale and lets no member through. See docs/recipes/double_barrier.md.
+/// recognized as stale and lets no member through. See docs/recipes/barrier.md.
+///
+/// Every ephemeral child stands for a member, including that of a crashed member until its session expires. Members of
+/// Curator count every child except `ready`. If such a member arrives last, it can open the barrier for a restarted
+/// member's two znodes, or for a persistent child.
 ///
 /// @par Thread safety
 /// All member functions are thread-safe. Concurrent calls of enter() have the same ID, and so count as one member.
@@ -99,6 +110,9 @@ class double_barrier {
   ///
   /// A process that arrives while a round is in progress, for example to replace a crashed member, may proceed
   /// immediately.
+  ///
+  /// If only replacements are left inside, it may have to wait for `member_count` members, as for a new round. If all
+  /// members of a round crash, a process that enters counts as a replacement until their sessions have expired.
   ///
   /// @param wait Timeout (default: no limit) and stop token.
   /// @return The membership, with which you leave the barrier.

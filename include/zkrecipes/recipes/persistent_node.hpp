@@ -26,9 +26,9 @@ struct persistent_node_options {
   /// The path of the znode. Missing parents are created as persistent znodes.
   std::string path;
   std::string data = {};  ///< The initial data. You can change it with registration::set_data().
-  /// Either create_mode::ephemeral or create_mode::persistent. A persistent znode survives a crash, and several
-  /// processes can maintain it together: each recreates it if it is missing, and the first one to stop deletes it.
-  /// If a create loses its reply, the servers can apply it after that deletion. Only an ephemeral znode is then deleted again.
+  /// Whether the znode is ephemeral or persistent. A persistent znode survives a crash, and several processes can
+  /// maintain it together: each recreates it if it is missing, and the first one to stop deletes it. If a create loses
+  /// its reply, the servers can apply it after that deletion. Only an ephemeral znode is then deleted again.
   create_mode mode = create_mode::ephemeral;
   rival_node rival = rival_node::wait;  ///< What to do if another session owns the znode.
   /// ACL for the znode. This client must be able to read and write the znode, and to delete it from its parent. If it
@@ -44,6 +44,14 @@ struct persistent_node_options {
 /// disappear with that session. It also waits for the server to delete a znode from an earlier session of this client.
 /// If you call start() twice on one client, the second registration waits for the first. See docs/recipes/persistent_node.md.
 ///
+/// If another client deletes the znode, the recipe recreates it within two round trips, provided that its parent still
+/// exists. The znode is the same as that of Curator's `PersistentNode` in the modes `EPHEMERAL` and `PERSISTENT`,
+/// without protection.
+///
+/// ZooKeeper can compare only versions. If another client replaces the znode with one of the same version just as this
+/// process deletes or changes it, that write hits the replacement. If the write has lost its reply, this can happen for
+/// as long as the session lives.
+///
 /// @par Thread safety
 /// All member functions are thread-safe.
 class persistent_node {
@@ -56,7 +64,8 @@ class persistent_node {
   /// @param wait Timeout for the first creation (default: no limit) and stop token.
   /// @return The registration. Destroying it deletes the znode. It may outlive this object.
   /// @par Errors
-  /// - `timed_out`, `cancelled`: the znode, if it was created, is deleted in the background.
+  /// - `timed_out`, `cancelled`: the znode, if it was created, is deleted in the background. A persistent znode that
+  ///   existed before may have the new data.
   /// - `node_exists`: the option is rival_node::fail, and another session owns the znode. In ephemeral mode, a
   ///   persistent znode at the path or another registration of this client counts too.
   /// - `no_auth` or another error from the server: the server rejected a request. No znode is left behind.

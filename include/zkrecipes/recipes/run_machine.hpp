@@ -30,7 +30,9 @@ struct ignore_notices {
 ///
 /// `done` is called once, either with `make(verdict)` or with the error that ended the machine or the wait. It runs on
 /// the machine's thread or inside this call, so it must not block. Wrap a user's handler with on_handlers().
-/// `notice` is called on the machine's thread for each emit_notice, also after `done`.
+/// `notice` is called on the machine's thread for each emit_notice, also after `done`. If the machine throws an
+/// exception, the call fails with `invalid_state` and the exception's message. The driver also cancels the machine, so
+/// that it can clean up.
 template <typename Done, typename Make, typename Notice = ignore_notices>
 void run_machine(const operations& client, std::unique_ptr<settled_machine> algorithm, Done done, call_options wait,
                  Make make, Notice notice = {}) {

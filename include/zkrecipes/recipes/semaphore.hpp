@@ -19,11 +19,12 @@ namespace zkr {
 
 /// Options for a semaphore.
 struct semaphore_options {
-  /// The semaphore's znode (the path of Curator's `InterProcessSemaphoreV2`). If it or its ancestors are missing, they are
-  /// created as persistent znodes. See also `temporary_path`.
+  /// The semaphore's znode. It is the path of Curator's `InterProcessSemaphoreV2`. If it or its ancestors are missing,
+  /// they are created as persistent znodes. See also `temporary_path`.
   std::string path;
   /// The total number of permits, at least 1. Every process should configure the same number. If an earlier holder has
-  /// another one, the lower number applies, and the client reports the difference. Curator's znodes do not show their number.
+  /// another one, the lower number applies, and the client reports the difference. Curator's znodes do not show their
+  /// number. You can change the number one process at a time.
   std::int32_t permits = 1;
   /// Any string that identifies this contender in semaphore::contenders(). It becomes the data of its znodes, which any
   /// client with the read permission can see.
@@ -32,7 +33,8 @@ struct semaphore_options {
   acl_list acl = {};
   /// ACL for parent znodes that the recipe has to create. If it is empty, client_options::default_acl is used.
   acl_list parent_acl = {};
-  /// Whether `path` is created as a container, which the server deletes when it is unused. See mutex_options::temporary_path.
+  /// Whether the server deletes `path` when it is unused. The znode is then a container. See
+  /// mutex_options::temporary_path.
   bool temporary_path = false;
 };
 
@@ -66,6 +68,13 @@ class [[nodiscard]] permit : public grant {
 /// Contenders queue under `locks` and create their permits under `leases`, as in Curator's `InterProcessSemaphoreV2`.
 /// If there are permits for several waiters, they take them in parallel, so a later call may return first. Every acquisition is a separate contender, so a process that holds all permits and asks for
 /// more waits for itself. You may destroy this object while permits are held. See docs/recipes/semaphore.md.
+///
+/// Waiters take free permits one at a time behind a waiter of Curator, or if semaphore_options::acl denies WRITE.
+/// try_acquire() can take the permit of Curator's waiters. If an administrator deletes one znode of several permits,
+/// the holder may not notice before it releases.
+///
+/// A semaphore cannot share its path with a lock or an election. The later call fails with `invalid_state`, but that of
+/// another library does not.
 ///
 /// @par Thread safety
 /// All member functions are thread-safe.

@@ -51,8 +51,9 @@ class [[nodiscard]] service_registration : public registration {
 
 /// Options for service_discovery.
 struct service_discovery_options {
-  /// Curator's base path. Each service is a child of it, and each instance is a child of its service. A missing base path is
-  /// created as a persistent znode. So is a missing service, which therefore keeps its ACL without instances.
+  /// The parent znode of all services. It is Curator's base path. Each instance is a child of its service. A missing
+  /// base path is created as a persistent znode. So is a missing service, which therefore keeps its ACL without
+  /// instances. If the name of a service changes with each run, create its znode as a container first.
   std::string base_path;
   rival_node rival = rival_node::wait;  ///< What a registration does if another session already has the instance ID.
   acl_list acl = {};  ///< ACL for the instances' znodes. If it is empty, client_options::default_acl is used.
@@ -81,6 +82,8 @@ class service_discovery {
   ///
   /// The znode of a `permanent` or `fixed` instance survives a crash and has no owner. All processes that register its
   /// ID maintain it, and the first one to unregister deletes it.
+  ///
+  /// `zkr overview` shows a warning for an instance with port 0.
   ///
   /// @par Errors
   /// - `invalid_path`: the name or the ID is not a valid znode name.

@@ -17,8 +17,8 @@ namespace zkr {
 
 /// Options for a shared_mutex.
 struct shared_mutex_options {
-  /// The parent znode of the contenders (the path of Curator's `InterProcessReadWriteLock`). If it or its ancestors are
-  /// missing, they are created as persistent znodes. See also `temporary_path`.
+  /// The parent znode of the contenders. It is the path of Curator's `InterProcessReadWriteLock`. If it or its
+  /// ancestors are missing, they are created as persistent znodes. See also `temporary_path`.
   std::string path;
   /// Any string that identifies this contender in shared_mutex::contenders(). It becomes the znode's data, which any
   /// client with the read permission can see.
@@ -27,11 +27,12 @@ struct shared_mutex_options {
   acl_list acl = {};
   /// ACL for parent znodes that the recipe has to create. If it is empty, client_options::default_acl is used.
   acl_list parent_acl = {};
-  /// Additional name patterns that identify the znodes of other clients' exclusive locks. A pattern is the text just
-  /// before the sequence number. Both readers and writers wait for such znodes. They always wait for kazoo's
-  /// exclusive locks and for an election, but they report these unless you name their pattern.
+  /// Name patterns of other clients' exclusive locks. A pattern is the text just before the sequence number. Both
+  /// readers and writers wait for such znodes. They always wait for kazoo's exclusive locks and for an election, but
+  /// they report these unless you name their pattern.
   std::vector<std::string> extra_lock_patterns = {};
-  /// Whether `path` is created as a container, which the server deletes when it is unused. See mutex_options::temporary_path.
+  /// Whether the server deletes `path` when it is unused. The znode is then a container. See
+  /// mutex_options::temporary_path.
   bool temporary_path = false;
 };
 

@@ -51,6 +51,10 @@ struct tree_cache_options {
 /// a quorum confirm that its server is up to date. It starts over if the ensemble was restored from a backup or
 /// restarted empty. See docs/recipes/caches.md.
 ///
+/// The cache also sets watches on each znode with Apache's `WatchManagerOptimized` and on ClickHouse Keeper. It leaves
+/// out a subtree that it may not read, and retries every 10 s. After `too_large` or another error from the server, it
+/// retries after 10 to 80 s.
+///
 /// @par Thread safety
 /// All member functions are thread-safe.
 class tree_cache {

@@ -25,25 +25,33 @@ struct claim_link;
 class queue_service;
 }  // namespace recipes::tasks
 
-/// Options for a work_queue. Give all producers the same `capacity`, and all workers the same retry options.
+/// Options for a work_queue. Give all producers the same `capacity`, and all workers the same retry options,
+/// because the oldest worker applies its own to the tasks of dead workers.
 struct work_queue_options {
-  /// The path of the queue. The first put or take creates it, together with missing parents.
+  /// The path of the queue. The first put or take creates it, together with missing parents. All znodes below it belong
+  /// to the queue, and the servers never delete a queue automatically.
   std::string path;
   std::string id = {};  ///< The name of this worker, which `zkr who` shows. It may have up to 1,024 bytes.
   /// The number of tasks at which put() fails, from 1 to 20,000. Running and delayed tasks and dead letters count too.
+  /// The servers need memory for `capacity` * `max_task_bytes`.
   std::size_t capacity = 10'000;
   std::size_t max_task_bytes = 4096;  ///< The largest data that put() accepts, from 1 to 200,000 bytes.
   /// After this many failed attempts, a task becomes a dead letter. At least 1. A worker whose attempts fail leaves a task's
-  /// last attempt to other workers that are active.
+  /// last attempt to other workers that are active. New tasks go to every worker, so the value must be at least 2 to
+  /// protect them from a broken worker. A worker is one work_queue object, and a new object has no record of failures.
+  /// A broken host that starts a process for each work_queue::try_take() can therefore still make dead letters.
   std::int32_t max_attempts = 5;
   /// The delay after a task's first failed attempt, from 0 to `max_retry_delay`. It doubles with each further attempt.
+  /// The task is then taken before new tasks.
   duration retry_delay = std::chrono::seconds(1);
   duration max_retry_delay = std::chrono::minutes(10);  ///< The longest delay between two attempts, at most 7 days.
   /// How long a worker may hold a task. After that, the claim is lost and the attempt has failed. If it is unset, a
-  /// worker that hangs keeps its task for as long as its session lives.
+  /// worker that hangs keeps its task for as long as its session lives. A last attempt can wait for the end of another
+  /// worker's long task.
   time_limit task_time_limit = std::nullopt;
   /// ACL for the queue's znodes. Producers and workers need the permissions to create, delete, read and write. If it is
-  /// empty, client_options::default_acl is used.
+  /// empty, client_options::default_acl is used. While producers use two passwords for one `digest` user, a task can
+  /// get the ACL with the other producer's password.
   acl_list acl = {};
   /// ACL for parent znodes that the recipe has to create. If it is empty, client_options::default_acl is used.
   acl_list parent_acl = {};
@@ -160,6 +168,24 @@ struct dead_letter {
 /// function fails with `invalid_path` or `invalid_argument` if an option is invalid, with `data_inconsistency` if the
 /// queue's znodes are damaged, and with `would_deadlock` if it would block in a callback.
 ///
+/// The oldest worker takes back the tasks of dead workers, and makes delayed tasks ready. Without a worker, status()
+/// goes on counting them as running or delayed. A stalled or dead idle worker delays a task by a few seconds. If the
+/// worker that assigned the task has ended too, the task waits for the session's expiry. After 2^29 to 2^30 attempts,
+/// `zkr doctor` asks for a reset of the queue's sequence counters.
+///
+/// Curator's `DistributedQueue` and kazoo's `Queue` and `LockingQueue` cannot share a queue with this recipe.
+///
+/// @par Throughput
+/// With a backlog, take() and claimed_task::finish() take one round trip each, and run() sends the two together. The
+/// queue's depth does not matter. For short tasks, use put_many(), take_many() and claimed_task::async_finish().
+/// @par Quotas
+/// A worker has to create znodes before it can delete a task. Under a hard quota on the queue or an ancestor, put()
+/// therefore fails with `quota_exceeded` while there is still room to empty the queue. Allow for 8 znodes, 2 for each
+/// task, 1 for each producer, and a reserve for the workers. The reserve is the largest of 3, 2 for each worker, and 1
+/// for each of the first 512 tasks. With a limit of bytes, allow for 64 bytes per task besides its data, and 4 KiB.
+///
+/// If the quota fills up anyway, no task is lost. Workers report the quota, and wait until it has room for two znodes.
+/// Meanwhile, a failed task can be retried without a delay, and beyond `max_attempts`.
 /// @par Thread safety
 /// All member functions are thread-safe. Concurrent calls share transactions.
 class work_queue {
@@ -235,6 +261,8 @@ class work_queue {
 
   /// Waits for at least one task, and claims up to `most` in one transaction. Each task has its own claim.
   /// A task that has failed before comes alone in its last attempt.
+  ///
+  /// If the worker dies, every task that it has claimed loses an attempt, including those that it has not started.
   ///
   /// @par Errors
   /// The errors of take(), and `invalid_argument` unless `most` is from 1 to max_take_batch.

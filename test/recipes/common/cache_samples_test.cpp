@@ -2,15 +2,15 @@
 
 #include <atomic>
 #include <iostream>
-#include <sstream>
 
 #include "support/eventually.hpp"
 #include "zkrecipes/recipes/config_value.hpp"
 #include "zkrecipes/recipes/node_cache.hpp"
 #include "zkrecipes/recipes/tree_cache.hpp"
 #include "zkrecipes/server.hpp"
+#include "zkrecipes/tree.hpp"
 
-// The samples of docs/recipes/caches.md and docs/recipes/config_value.md: what stands between "// sample x" and "// end".
+// The samples of docs/recipes/caches.md and docs/recipes/config_store.md: what stands between "// sample x" and "// end".
 namespace {
 
 using namespace std::chrono_literals;
@@ -19,50 +19,49 @@ using zkr::testing::eventually;
 struct CacheSamples : ::testing::Test {
   zkr::server server = zkr::server::start({.tick_time = 50ms}).value();
   zkr::client client = zkr::client::connect({.hosts = server.connect_string(), .session_timeout = 1s}).value();
-  std::ostringstream out;
 };
 
 TEST_F(CacheSamples, node) {
-  ASSERT_TRUE(client.create("/leader", "host-1"));
+  ASSERT_TRUE(client.create("/motd", "hello"));
 
   // sample node
-  zkr::node_cache leader(client, {.path = "/leader"});
-  if (auto started = leader.start(); !started) std::cerr << started.error().message() << '\n';
+  zkr::node_cache motd(client, {.path = "/motd"});
+  motd.start().value();
 
-  const auto now = leader.snapshot();  // no request, no waiting
-  if (now.node) out << now.node->data << (now.state == zkr::freshness::fresh ? "\n" : ", as far as we know\n");
+  const auto now = motd.snapshot();
+  if (now.node) std::cout << now.node->data << '\n';
   // end
-  EXPECT_EQ(out.str(), "host-1\n");
+  ASSERT_TRUE(now.node);
+  EXPECT_EQ(now.node->data, "hello");
 }
 
 TEST_F(CacheSamples, tree) {
   ASSERT_TRUE(client.create("/services"));
   ASSERT_TRUE(client.create("/services/a", "host-1"));
-  ASSERT_TRUE(client.create("/services/locks"));
 
   // sample tree
-  zkr::tree_cache services(client, {.path = "/services", .max_depth = 2, .exclude = {"locks"}});
-  if (auto started = services.start(); !started) std::cerr << started.error().message() << '\n';
+  zkr::tree_cache services(client, {.path = "/services"});
+  services.start().value();
 
-  const auto now = services.snapshot();  // it never changes; the next one may differ
+  const auto now = services.snapshot();
   if (now->root) {
-    for (const auto& service : now->root->children) out << service->name << " on " << service->node->data << '\n';
+    for (const auto& service : now->root->children) std::cout << service->name << ": " << service->node->data << '\n';
   }
-  if (const auto* one = now->find("/services/a")) out << "version " << one->node->stat.version << '\n';
   // end
-  EXPECT_EQ(out.str(), "a on host-1\nversion 0\n");
+  ASSERT_NE(now->find("/services/a"), nullptr);
+  EXPECT_EQ(now->find("/services/a")->node->data, "host-1");
 }
 
 TEST_F(CacheSamples, wait_for) {
-  ASSERT_TRUE(client.create("/leader", "host-1"));
-  zkr::node_cache leader(client, {.path = "/leader"});
-  ASSERT_TRUE(leader.start());
+  zkr::node_cache motd(client, {.path = "/motd"});
+  ASSERT_TRUE(motd.start());
 
   // sample wait_for
-  const auto written = client.set("/leader", "host-2").value();
-  if (auto seen = leader.wait_for(written.mzxid, {.timeout = 5s}); !seen) std::cerr << seen.error().message() << '\n';
+  zkr::ensure_path(client, "/motd").value();
+  const auto written = client.set("/motd", "hello").value();
+  motd.wait_for(written.mzxid).value();
   // end
-  EXPECT_EQ(std::shared_ptr(leader.snapshot().node)->data, "host-2");
+  EXPECT_EQ(std::shared_ptr(motd.snapshot().node)->data, "hello");
 }
 
 TEST_F(CacheSamples, observe) {

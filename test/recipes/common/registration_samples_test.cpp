@@ -22,20 +22,13 @@ struct RegistrationSamples : ::testing::Test {
 };
 
 TEST_F(RegistrationSamples, keep) {
-  const std::string address = "10.0.0.7:8080";
-
   // sample keep
-  zkr::persistent_node node(client, {.path = "/app/primary", .data = address});
+  zkr::persistent_node node(client, {.path = "/app/cache-1", .data = "10.0.0.7:8080"});
+  zkr::registration kept = node.start({.timeout = 1min}).value();
 
-  auto kept = node.start({.timeout = 1min});
-  if (!kept) {
-    std::cerr << "not registered: " << kept.error().message() << '\n';
-    return;
-  }
-  auto changed = kept->set_data(address + " busy");  // also what the node holds when it has to be made again
+  kept.set_data("10.0.0.7:8080 busy").value();  // a recreated znode gets this data too
   // end
-  EXPECT_TRUE(changed);
-  EXPECT_EQ(client.get("/app/primary").value().data, "10.0.0.7:8080 busy");
+  EXPECT_EQ(client.get("/app/cache-1").value().data, "10.0.0.7:8080 busy");
 }
 
 TEST_F(RegistrationSamples, status) {
@@ -69,16 +62,12 @@ TEST_F(RegistrationSamples, observe) {
   zkr::membership group(client, {.path = "/app/workers"});
 
   // sample observe
-  zkr::member_view view = group.observe([](const zkr::member_change& change) {
+  const zkr::member_view view = group.observe([](const zkr::member_change& change) {
     for (const auto& event : change.events) std::cout << event.who.id << ' ' << to_string(event.what) << '\n';
-    if (change.now.freshness == zkr::freshness::suspended) std::cout << "cut off: this is how it was\n";
   });
-
-  const zkr::member_list now = view.members();  // a copy, without I/O
   // end
   const auto joined = group.join("worker-1").value();
   EXPECT_TRUE(zkr::testing::eventually([&] { return view.members().members.size() == 1; }));
-  EXPECT_LE(now.members.size(), 1U);
 }
 
 TEST_F(RegistrationSamples, brokers) {
@@ -86,14 +75,9 @@ TEST_F(RegistrationSamples, brokers) {
     // sample broker
     zkr::broker_registry registry(client);
 
-    zkr::broker_info here;
-    here.endpoints = {{.listener = "PLAINTEXT", .host = "10.0.0.7", .port = 9092}};
-    auto registered = registry.register_broker(7, here, {.timeout = 1min});
-    if (!registered) {
-      std::cerr << registered.error().message() << '\n';  // node_exists: who has the id
-      return;
-    }
-    std::cout << "broker 7, epoch " << registered->status().czxid << '\n';
+    const zkr::broker_info info{.endpoints = {{.listener = "PLAINTEXT", .host = "10.0.0.7", .port = 9092}}};
+    const zkr::registration registered = registry.register_broker(7, info).value();
+    std::cout << "epoch " << registered.status().czxid << '\n';
     // end
     EXPECT_EQ(registry.brokers().value().size(), 1U);
   }
@@ -111,17 +95,12 @@ TEST_F(RegistrationSamples, brokers) {
 
 TEST_F(RegistrationSamples, services) {
   // sample register
-  zkr::service_discovery services(client, {.base_path = "/app/services"});
-
-  auto here = services.register_service({.name = "shop", .address = "10.0.0.7", .port = 8080}, {.timeout = 1min});
-  if (!here) {
-    std::cerr << "not registered: " << here.error().message() << '\n';
-    return;
-  }
-  auto busy = here->instance();
-  busy.payload = R"({"load":0.7})";  // any JSON
-  auto updated = here->update(busy);
+  zkr::service_discovery services(client, {.base_path = "/example-services"});
+  auto here = services.register_service({.name = "shop", .address = "10.0.0.7", .port = 8080}).value();
   // end
+  auto busy = here.instance();
+  busy.payload = R"({"load":0.7})";  // any JSON
+  auto updated = here.update(busy);
   EXPECT_TRUE(updated);
   EXPECT_EQ(services.instances("shop").value().front().instance, busy);
 

@@ -12,7 +12,7 @@
 #include "zkrecipes/recipes/work_queue.hpp"
 #include "zkrecipes/server.hpp"
 
-// The samples of docs/operating/server.md, shared_value.md, counter.md, barrier.md, double_barrier.md and change_notifications.md: what
+// The samples of docs/operating/server.md, shared_value.md, counter.md, barrier.md, work_queue.md and change_notifications.md: what
 // stands between "// sample x" and "// end". check_samples.py compares them.
 namespace {
 
@@ -58,19 +58,22 @@ TEST_F(SmallSamples, update) {
 
 TEST_F(SmallSamples, queue_worker) {
   std::stop_source stopping;
-  const auto shutdown = stopping.get_token();
   const auto make_thumbnail = [&](const std::string& /*photo*/) { stopping.request_stop(); };
-  // sample queue_worker
+  // sample queue_put
   zkr::work_queue queue(client, {.path = "/jobs/thumbnails"});
-  queue.put("photo-17").value();  // in a producer
-
-  const auto work = [&](zkr::claimed_task& task) {
-    make_thumbnail(task.data());  // throws if it fails
-    return zkr::work_outcome::done;
-  };
-  const auto ended = queue.run(work, {.stop = shutdown});  // in each worker
-  if (ended.error().code() != zkr::errc::cancelled) std::cerr << ended.error().message() << '\n';
+  queue.put("photo-17").value();  // fails with `overloaded` if the queue is full
   // end
+
+  const auto ended = [&, stop = stopping.get_token()] {
+    // sample queue_worker
+    const auto work = [&](zkr::claimed_task& task) {
+      make_thumbnail(task.data());  // an exception fails the attempt
+      return zkr::work_outcome::done;
+    };
+    return queue.run(work, {.stop = stop});
+    // end
+  }();
+  EXPECT_EQ(ended.error().code(), zkr::errc::cancelled);
   EXPECT_EQ(queue.status().value().stored, 0U);
 }
 
@@ -94,16 +97,15 @@ TEST_F(SmallSamples, work_queue) {
 }
 
 TEST_F(SmallSamples, try_set) {
-  zkr::shared_value plan(client, {.path = "/app/plan", .initial = "first"});
-  const auto next_after = [](const std::string& now) { return now + ", second"; };
+  zkr::shared_value hosts(client, {.path = "/app/hosts"});
 
   // sample try_set
-  auto seen = plan.get().value();
-  auto written = plan.try_set(next_after(seen.data), seen.stat);
-  if (written.has_value() && !*written) std::cout << "somebody else has changed it meanwhile\n";
+  auto seen = hosts.get().value();
+  auto stat = hosts.try_set(seen.data + "host-2\n", seen.stat).value();
+  if (!stat) std::cout << "another client has written first\n";
   // end
-  ASSERT_TRUE(written.has_value() && *written);
-  EXPECT_EQ(client.get("/app/plan").value().data, "first, second");
+  ASSERT_TRUE(stat);
+  EXPECT_EQ(client.get("/app/hosts").value().data, "host-2\n");
 }
 
 TEST_F(SmallSamples, counter) {
@@ -114,7 +116,7 @@ TEST_F(SmallSamples, counter) {
   if (sum) {
     std::cout << *sum << " jobs\n";
   } else if (sum.error().outcome() == zkr::outcome::unknown) {
-    std::cerr << "perhaps counted: " << sum.error().message() << '\n';
+    std::cerr << "the addition may have been applied\n";
   }
   // end
   EXPECT_EQ(sum.value(), 3);
@@ -139,10 +141,10 @@ TEST_F(SmallSamples, barrier) {
   // sample barrier
   zkr::barrier maintenance(client, {.path = "/app/maintenance"});
 
-  maintenance.set().value();   // one process: hold all up
-  maintenance.lift().value();  // and let them go on
+  maintenance.set().value();   // one process blocks the others
+  maintenance.lift().value();  // and later lets them continue
 
-  auto passed = maintenance.wait({.timeout = 1min});  // every other one, before its next step
+  auto passed = maintenance.wait({.timeout = 1min});  // the others call this before each step
   // end
   EXPECT_TRUE(passed);
 }
@@ -169,7 +171,7 @@ TEST_F(SmallSamples, changes) {
   ASSERT_TRUE(client.create("/config/orders", "a=1"));
   const auto read_everything = [] {};
   std::atomic<int> read = 0;
-  const auto read_anew = [&](const std::string& what) { read += what == "orders" ? 1 : 0; };
+  const auto read_again = [&](const std::string& what) { read += what == "orders" ? 1 : 0; };
 
   // sample publish
   zkr::change_notifications changes(client, {.path = "/config/changes", .prefix = "config_change_"});
@@ -183,7 +185,7 @@ TEST_F(SmallSamples, changes) {
   // sample observe_changes
   zkr::subscription reading = changes.observe([&](const zkr::change_report& report) {
     if (report.may_have_missed) return read_everything();
-    for (const auto& change : report.changes) read_anew(change.data);
+    for (const auto& change : report.changes) read_again(change.data);
   });
   // end
   while (read == 0) {

@@ -21,7 +21,7 @@
 #include "zkrecipes/recipes/shared_value.hpp"
 #include "zkrecipes/recipes/tree_cache.hpp"
 
-// The contract of docs/recipes/views.md, for every view. Each view shows a number that a writer keeps raising.
+// The contract of freshness.hpp, for every view. Each view shows a number that a writer keeps raising.
 namespace zkr::testing::views_test {
 
 using namespace std::chrono_literals;

@@ -24,14 +24,19 @@ struct ConfigSamples : ::testing::Test {
 };
 
 TEST_F(ConfigSamples, read) {
+  ASSERT_TRUE(zkr::config_store(client, {.path = "/example-settings"}).replace({{"colour", "red"}}));
+
   // sample read
-  zkr::config_store config(client, {.path = "/app/config"});
+  zkr::config_store config(client, {.path = "/example-settings"});
   if (auto started = config.start(); !started) std::cerr << started.error().message() << '\n';
 
-  const auto now = config.snapshot();  // from any thread, at any time
-  out << "generation " << now->generation << ": " << now->content->at("colour") << '\n';
+  const auto now = config.snapshot();  // reads memory
+  for (const auto& [key, value] : *now->content) std::cout << key << '=' << value << '\n';
+
+  const zkr::subscription watching =
+      config.observe([](const zkr::config_view& next) { std::cout << "generation " << next.generation << '\n'; });
   // end
-  EXPECT_EQ(out.str(), "generation 1: green\n");
+  EXPECT_EQ(now->content->at("colour"), "red");
 }
 
 TEST_F(ConfigSamples, publish) {
@@ -78,12 +83,11 @@ TEST_F(ConfigSamples, file) {
   ASSERT_TRUE(zkr::config_store(client, {.path = "/app/config", .last_known_good = file}).publish({}));
   const std::string hosts = "127.0.0.1:1";  // nobody answers there
   // sample file
-  auto patient = zkr::client::connect({.hosts = hosts, .start = zkr::start_mode::background}).value();
-  zkr::config_store config(patient, {.path = "/app/config", .last_known_good = file});
-  config.start({.timeout = 500ms}).value();  // the servers' within that time, else the file's
-  if (config.snapshot()->from == zkr::config_view::source::file) out << "going on with an old configuration\n";
+  auto early = zkr::client::connect({.hosts = hosts, .start = zkr::start_mode::background}).value();
+  zkr::config_store config(early, {.path = "/app/config", .last_known_good = file});
+  if (!config.start({.timeout = 500ms})) std::cerr << "there is no configuration yet\n";
   // end
-  EXPECT_EQ(out.str(), "going on with an old configuration\n");
+  EXPECT_EQ(config.snapshot()->from, zkr::config_view::source::file);
   std::filesystem::remove_all(folder);
 }
 

@@ -113,21 +113,23 @@ TEST_F(ElectionSamples, set_data) {
 }
 
 TEST_F(ElectionSamples, claim) {
-  ASSERT_TRUE(client.create("/partitions"));
-  const auto release_plan = [] { return std::string("plan"); };
+  std::int64_t planned_in = -1;
+  const auto update_plan = [&](std::int64_t epoch) {
+    planned_in = epoch;
+    shutting_down.request_stop();
+  };
+  const auto end = [&, stop = shutting_down.get_token()] {
+    // sample claim
+    zkr::claim_election election(client, {.path = "/controller", .id = "broker-1"});
 
-  // sample claim
-  zkr::claim_election election(client, {.path = "/controller", .id = "broker-1", .epoch_path = "/controller_epoch"});
-
-  auto lead = election.campaign({.timeout = 1min}).value();
-  zkr::transaction write;
-  write.only_while(lead).set("/partitions", release_plan());
-  auto written = client.commit(std::move(write));
-  if (!written && written.error().code() == zkr::errc::ownership_lost) {
-    std::cerr << "another leads by now, nothing was written\n";
-  }
-  // end
-  EXPECT_TRUE(written);
+    const auto term = [&](zkr::leadership& lead) {
+      while (lead.go_on()) update_plan(lead.epoch());
+    };
+    return election.run(term, {.stop = stop});
+    // end
+  }();
+  EXPECT_EQ(end.error().code(), zkr::errc::cancelled);
+  EXPECT_EQ(planned_in, 1);
 }
 
 }  // namespace

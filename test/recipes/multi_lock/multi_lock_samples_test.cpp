@@ -36,7 +36,6 @@ TEST_F(MultiLockSamples, both) {
 }
 
 TEST_F(MultiLockSamples, only_while) {
-  ASSERT_TRUE(client.create("/balance"));
   zkr::multi_lock accounts(client);
   accounts.add(zkr::mutex_options{.path = "/app/accounts/1"}).add(zkr::mutex_options{.path = "/app/accounts/7"});
   auto locks = accounts.acquire().value();
@@ -44,9 +43,10 @@ TEST_F(MultiLockSamples, only_while) {
   // sample only_while
   zkr::transaction write;
   for (const auto& one : locks.grants()) write.only_while(one);
-  auto written = client.commit(std::move(write.set("/balance", "42")));
+  write.create("/transfer-", "7 to 1", {.mode = zkr::create_mode::persistent_sequential});
+  client.commit(std::move(write)).value();
   // end
-  EXPECT_TRUE(written);
+  EXPECT_EQ(client.get("/transfer-0000000001").value().data, "7 to 1");
 }
 
 }  // namespace

@@ -11,6 +11,7 @@
 #include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/recipes/shared_mutex.hpp"
 #include "zkrecipes/server.hpp"
+#include "zkrecipes/tree.hpp"
 
 // The samples of docs/recipes/mutex.md and docs/recipes/shared_mutex.md: what stands between "// sample x" and "// end". check_samples.py compares them.
 namespace {
@@ -48,17 +49,15 @@ TEST_F(LockSamples, temporary) {
 }
 
 TEST_F(LockSamples, only_while) {
-  ASSERT_TRUE(client.create("/index"));
   zkr::mutex mutex(client, {.path = "/app/convert", .id = "host-1"});
   auto lock = mutex.acquire().value();
 
   // sample only_while
+  zkr::ensure_path(client, "/index").value();
   zkr::transaction write;
   write.only_while(lock).set("/index", "42");
-  auto written = client.commit(std::move(write));
-  if (!written && written.error().code() == zkr::errc::ownership_lost) {
-    std::cerr << "the lock is lost, nothing was written\n";
-  }
+  auto written = client.commit(std::move(write));  // fails with ownership_lost if the lock is lost
+  if (!written) std::cerr << written.error().message() << '\n';
   // end
   EXPECT_TRUE(written);
 }
@@ -92,7 +91,7 @@ TEST_F(LockSamples, shared) {
     read_index();  // others may read too
   }
   if (auto lock = mutex.acquire({.timeout = 10s}); lock && lock->held()) {
-    write_index();  // nobody else reads or writes
+    write_index();  // no other process reads or writes
   }
   // end
   EXPECT_EQ(reads + writes, 2);
@@ -100,7 +99,7 @@ TEST_F(LockSamples, shared) {
   // sample downgrade
   if (auto lock = mutex.acquire({.timeout = 10s}); lock && lock->held()) {
     write_index();
-    if (auto shared = mutex.downgrade(*lock)) read_index();  // others may read too; nobody has written since
+    if (auto shared = mutex.downgrade(*lock)) read_index();
   }
   // end
   EXPECT_EQ(reads + writes, 4);

@@ -28,34 +28,40 @@ TEST_F(partition_samples, member) {
   std::atomic<int> batches = 0;
   std::atomic<int> begun = 0;
   std::stop_source stopping;
-  const auto shutdown = stopping.get_token();
   const auto process_batch = [&](int /*number*/, const std::string& from, std::int64_t /*token*/) {
     if (from.empty() && ++begun == 4) stopping.request_stop();
     std::this_thread::yield();
     return std::to_string(++batches);
   };
 
-  // sample member
-  zkr::partition_group group(client, {.path = "/app/orders", .id = "worker-1", .initial_count = 4});
-  const auto work = [&](zkr::partition& owned) {
-    std::string position = owned.checkpoint();  // where the previous owner stopped
-    while (owned.go_on()) {
-      position = process_batch(owned.number(), position, owned.fencing_token());
-      (void)owned.set_checkpoint(position, 5s);  // the batch must be durable by now
-    }
-    return zkr::work_outcome::stopped;
-  };
-  const auto ended = group.run(work, {.stop = shutdown});  // hands the partitions over at the end
-  if (ended.error().code() != zkr::errc::cancelled) std::cerr << ended.error().message() << '\n';
-  // end
+  const auto ended = [&, stop = stopping.get_token()] {
+    // sample member
+    zkr::partition_group group(client, {.path = "/app/orders", .id = "worker-1", .initial_count = 4});
+    const auto work = [&](zkr::partition& owned) {
+      std::string position = owned.checkpoint();  // where the previous owner stopped
+      while (owned.go_on()) {
+        position = process_batch(owned.number(), position, owned.fencing_token());
+        (void)owned.set_checkpoint(position, 5s);  // the batch must be durable by now
+      }
+      return zkr::work_outcome::stopped;
+    };
+    return group.run(work, {.stop = stop});  // hands the partitions over at the end
+    // end
+  }();
+  EXPECT_EQ(ended.error().code(), zkr::errc::cancelled);
   EXPECT_EQ(client.children("/app/orders/checkpoints").value().names.size(), 4U);
 }
 
-TEST_F(partition_samples, routing) {
-  std::map<int, zkr::partition> owned;
+TEST_F(partition_samples, routing_and_restart) {
+  // sample callbacks
+  std::map<int, zkr::partition> owned;  // must outlive the group
   zkr::partition_group group(client,
                              {.path = "/app/orders", .id = "worker-1", .address = "10.0.0.7:9092", .initial_count = 4});
-  group.join({.on_assigned = [&](zkr::partition one) { owned.emplace(one.number(), std::move(one)); }}).value();
+  zkr::partition_handlers handlers{
+      .on_assigned = [&](zkr::partition one) { owned.emplace(one.number(), std::move(one)); },
+      .on_revoked = [&](int number) { owned.erase(number); }};
+  group.join(std::move(handlers)).value();
+  // end
   zkr::partition_admin admin(client, "/app/orders");
   ASSERT_TRUE(zkr::testing::eventually([&] { return admin.status().value().settled(); }));
 
@@ -68,6 +74,13 @@ TEST_F(partition_samples, routing) {
   // end
   ASSERT_NE(map->owner_of(3), nullptr);
   EXPECT_EQ(map->owner_of(3)->address, "10.0.0.7:9092");
+
+  // sample restart
+  group.leave_for_restart(30s).value();
+  // end
+  const auto reserved = admin.status().value();
+  EXPECT_EQ(reserved.partitions.at(3).target, "worker-1");
+  EXPECT_EQ(reserved.owner_of(3), nullptr);
 }
 
 }  // namespace

@@ -102,7 +102,7 @@ class double_barrier_work final : public exploration_work {
   }
 
   void leave(walker& one, call_options wait) {
-    // Who has replaced a member may wait for one that waits for the next round (docs/recipes/double_barrier.md).
+    // Who has replaced a member may wait for one that waits for the next round (barrier_member::leave()).
     if (!wait.timeout) wait.timeout = std::chrono::seconds(2);
     one.busy = true;
     one.inside = false;

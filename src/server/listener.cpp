@@ -22,7 +22,7 @@ constexpr duration accept_pause = std::chrono::milliseconds(100);
 template <typename String>
 void clear(String& buffer) {
   if (buffer.capacity() > kept_capacity) {
-    buffer = {};
+    String().swap(buffer);  // An assignment would keep the capacity.
   } else {
     buffer.clear();
   }
@@ -243,7 +243,7 @@ void listener::take_input(link& on, std::string_view received) {
 // grows. The buffer's size is therefore a good measure of the memory that it occupies.
 void listener::shift(received_bytes& input, std::size_t consumed) const {
   if (input.capacity() > kept_capacity && consumed != 0) {
-    input = input.substr(consumed);
+    input.substr(consumed).swap(input);
   } else {
     input.erase(0, consumed);
   }

@@ -113,6 +113,21 @@ TEST_F(attack, frames_that_are_never_whole_cost_little_memory_and_no_session) {
   for (const auto& each : others) EXPECT_TRUE(is_served(*each));
 }
 
+TEST_F(attack, idle_connections_keep_no_large_buffers) {
+  if (sanitized) GTEST_SKIP() << "Sanitizers keep what is freed.";
+  const server one = server::start(options).value();
+  const std::string data(1'000'000, 'x');
+  const std::size_t before = resident_bytes();
+  clients idle;
+  for (int i = 0; i < 100; ++i) {
+    raw_client& next = *idle.emplace_back(std::make_unique<raw_client>(one.port()));
+    ASSERT_NE(greet_for_long(next), 0);
+    next.send(wire::set_data_request{"/missing", std::string_view(data), any_version});
+    ASSERT_EQ(next.receive_code(), errc::no_node);
+  }
+  EXPECT_LT(resident_bytes(), before + (std::size_t{50} << 20U));
+}
+
 TEST_F(attack, noise_costs_no_session) {
   server one = server::start(options).value();
   raw_client other(one.port());

@@ -36,6 +36,12 @@ std::chrono::milliseconds early_start_wait(const job_schedule& schedule, job_tim
   return is_early ? *next - now : std::chrono::milliseconds();
 }
 
+bool is_other_firing(const job_schedule& schedule, job_time firing, job_time called) {
+  if (const auto period = schedule.approximate_period()) return called - firing >= *period / 2;
+  const auto meant = called + early_start_wait(schedule, called);
+  return schedule.latest_at(firing) != firing || schedule.next_after(firing).value_or(job_time::max()) <= meant;
+}
+
 std::string_view zone_of_schedule(std::string_view text) {
   constexpr std::string_view prefix = "CRON_TZ=";
   return text.starts_with(prefix) ? text.substr(prefix.size(), text.find(' ') - prefix.size()) : std::string_view();

@@ -49,6 +49,7 @@ target_sources(
     run/event_printer.cpp
     run/health_check.cpp
     run/holder_loop.cpp
+    run/job_results.cpp
     supervisor/kill_policy.cpp
     supervisor/lent_terminal.cpp
     supervisor/reaper_process.cpp

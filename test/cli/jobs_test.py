@@ -221,6 +221,13 @@ class schedules(tool_test):
                            f"test $ZKR_SCHEDULED_MS != {leap_day} || {failure}; echo due")
             self.assertEqual((run.returncode, run.stdout), (status, b"due\n"))
 
+    def test_retry_of_another_schedules_later_firing_is_no_success_of_the_call(self):
+        self.assertEqual(self.zkr("lock", "/job", "--schedule", "@every 1s", "false").returncode, 1)
+        self.succeeds("job", "retry", "/job")
+        run = self.zkr("lock", "/job", "--schedule", "@every 1000000h", "echo", "retried")
+        self.assertEqual((run.returncode, run.stdout), (1, b"retried\n"), run.stderr)
+        self.assertIn(b"the firing of 1970", run.stderr)
+
     def test_job_without_attempts_left_is_not_done(self):
         line = ("lock", "/job", "--once-per", "24h", "--attempts", "1", "-c", "exit 3")
         self.assertEqual(self.zkr(*line).returncode, 3)

@@ -65,11 +65,8 @@ result<void> set_job(holder_settings& settings, const job_arguments& given, reci
     if (has_host_zone) {
       if (auto checked = recipes::check_zones_of_cron(options.schedule, now); !checked) return checked;
     }
-    const auto started = now + recipes::early_start_wait(options.schedule, now);
-    settings.is_behind = [firings = options.schedule, started](job_time done) {
-      // Only a requested retry runs a firing that is so old.
-      if (const auto period = firings.approximate_period()) return started - done >= *period / 2;
-      return firings.next_after(done).value_or(job_time::max()) <= started;
+    settings.is_other_firing = [firings = options.schedule, now](job_time firing) {
+      return recipes::is_other_firing(firings, firing, now);
     };
   }
   settings.period_at = [firings = options.schedule](job_time firing) -> duration {

@@ -184,6 +184,23 @@ TEST_F(due_runs, spend_an_attempt_on_a_failure_but_not_on_a_stop) {
   }
 }
 
+TEST_F(due_runs, serve_their_own_firing_after_a_requested_retry_of_an_earlier_one) {
+  constexpr job_time leap_day{951'782'400'000ms};
+  ASSERT_TRUE(zk.create(path + "-runs", R"([{"id": "z", "scheduled_ms": 951782400000, "started_ms": 951782400000,
+      "took_ms": 1, "status": 1, "schedule": "CRON_TZ=UTC 0 0 29 2 *"}])"));
+  const client quiet =
+      client::connect({.hosts = host.connect_string(), .observer = std::make_shared<report_count>()}).value();
+  const auto schedule = job_schedule::cron("0 0 29 2 *", "UTC").value();
+  scheduled_job job(quiet, {.path = path, .schedule = schedule});
+  ASSERT_TRUE(job.retry());
+  std::vector<job_time> served;
+  EXPECT_TRUE(job.run_due([&](job_run& run) {
+    served.push_back(run.scheduled());
+    return work_outcome::done;
+  }));
+  EXPECT_THAT(served, ::testing::ElementsAre(leap_day, schedule.latest_at(last_record().started)));
+}
+
 TEST_F(due_runs, fail_after_their_run_limit_even_if_the_work_is_done) {
   for (const auto said : {work_outcome::done, work_outcome::stopped}) {
     path += "x";

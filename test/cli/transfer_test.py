@@ -551,6 +551,13 @@ class live_applications(transfer_test):
         self.succeeds("cp", "/a", "/b/child", "--replace")
         self.succeeds("mv", "/a", "/b", "--replace")
 
+    def test_the_renewal_of_a_lease_record_is_no_change(self):
+        record = b"zkrecipes-lease 2000 latch-0000000000"
+        self.here.write({"/app": znode(), "/app/election": znode(record)})
+        for words in ["cp", "/app", "/copy"], ["mirror", "/app", "/standby"], ["export", "/app"]:
+            status, said = self.beside(lambda: self.here.succeed([set_data("/app/election", record)]), read_of("/app"), *words)
+            self.assertEqual((status, "changed while" in said), (0, False), said)
+
     def test_a_recipe_that_changes_is_not_a_good_copy(self):
         self.succeeds("config", "set", "/app/store", "key=1")
         self.succeeds("queue", "put", "/app/queue", "task")
@@ -986,6 +993,33 @@ class mass_deletions(transfer_test):
         self.succeeds("queue", "work", "/app/q", "--until-empty", "--", "true")
         self.warnings("mirror", "/app", "/standby")
         self.assertEqual(self.succeeds("ls", "/standby/q/tasks"), "")
+
+    def test_a_store_may_replace_all_its_pieces(self):
+        for first in 0, 12:
+            for number in range(first, first + 12):
+                self.succeeds("config", "set", "/app/store", f"key={number}", "--history", "12")
+            self.warnings("mirror", "/app", "/standby")
+        self.assertEqual(self.succeeds("config", "get", "/standby/store", "key"), "23")
+        self.succeeds("create", "-p", "/wiped/store")
+        self.fails(1, "12 of the 14 znodes of TARGET would be deleted", "mirror", "/wiped", "/standby")
+
+    def test_notifications_may_expire_unless_the_counter_has_gone_back(self):
+        notifications = {f"/app/changes/change_{number:010}": znode(b"x") for number in range(30)}
+        self.here.write({"/app": znode(), "/app/changes": znode(counter=30)} | notifications)
+        self.warnings("mirror", "/app", "/standby")
+        self.here.write({"/restored": znode(), "/restored/changes": znode(counter=5)})
+        self.fails(1, "25 of the 27 znodes of TARGET would be deleted", "mirror", "/restored", "/standby")
+        self.here.succeed([delete(path) for path in notifications])
+        self.warnings("mirror", "/app", "/standby")
+        self.assertEqual(self.succeeds("ls", "/standby/changes"), "")
+
+    def test_the_temporary_paths_of_locks_may_go(self):
+        paths = {f"/app/locks/key{number}": znode(b"", counter=1) for number in range(30)}
+        self.here.write({"/app": znode(), "/app/locks": znode(counter=30)} | paths)
+        self.warnings("mirror", "/app", "/standby")
+        self.here.succeed([delete(path) for path in paths])
+        self.warnings("mirror", "/app", "/standby")
+        self.assertEqual(self.succeeds("ls", "/standby/locks"), "")
 
     def test_tasks_count_if_their_queue_is_gone_and_hide_no_other_loss(self):
         self.succeeds("queue", "put", "/app/q", *map(str, range(100)))

@@ -65,7 +65,7 @@ If a work queue, a configuration store or a partition group changes while the co
 that recipe again, and fails after 5 such attempts. If any other znode changes, it prints a warning.
 
 Without --allow-empty, the command changes nothing if it would delete more than half of the znodes of TARGET and more
-than ten, or all descendants of TARGET. The tasks of a work queue that SOURCE still has do not count toward the half.
+than ten, or all descendants of TARGET. Znodes that recipes use up, such as a queue's tasks, do not count toward the half.
 To keep a standby up to date, run the command in a loop. Before clients switch to TARGET, stop them and run it once more.
 A mirror is no backup, because each pass copies overwritten data and smaller deletions too.
 

@@ -8,7 +8,9 @@
 
 #include "cli/bulk/znode_deleter.hpp"
 #include "cli/common/signals.hpp"
+#include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
+#include "cli/status/config_status.hpp"
 #include "cli/transfer/copy_commands.hpp"
 #include "cli/transfer/live_tree.hpp"
 #include "cli/transfer/open_znodes.hpp"
@@ -16,6 +18,7 @@
 #include "cli/transfer/source_checks.hpp"
 #include "recipes/common/reliance.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/sequence.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -59,6 +62,22 @@ error mass_deletion(const std::string& top, std::string_view what) {
                   what));
 }
 
+/// Whether the source has deleted this znode of the target in the ordinary use of a recipe. The state of its parent in the
+/// source tells that from a loss.
+bool is_used_up(const tree_node& gone, const node_source& wanted) {
+  const auto found = wanted.find(parent_path(gone.path));
+  if (!found || gone.stat.num_children > 0) return false;
+  const node_source::entry& parent = wanted.entries()[*found];
+  const auto name = node_name(gone.path);
+  // A configuration store has replaced the piece.
+  if (is_config_piece(name)) return parent.has_pieces;
+  // The counter has passed a notification or another sequential znode. A wiped or restored source has a lower counter.
+  const auto digits = name.substr(name.size() - std::min(name.size(), detail::sequence_width));
+  if (const auto number = recipes::parse_sequence(digits, {})) return *number >= 0 && *number < parent.next_sequence;
+  // A lock's temporary path has lost its last contender.
+  return gone.stat.data_length == 0 && next_sequence_number(gone.stat) > 0;
+}
+
 /// Fails if a pass would delete most of the target, as it would after the source has been wiped or restored.
 result<void> check_surplus(const std::string& top, const std::vector<tree_node>& there,
                            const std::vector<std::string>& surplus, const node_source& wanted) {
@@ -67,12 +86,19 @@ result<void> check_surplus(const std::string& top, const std::vector<tree_node>&
   const node present{};
   const recipes::znode_facts source{[&](const std::string& path) { return wanted.find(path) ? &present : nullptr; }};
   // Queues drain, so the tasks of a queue that the source still has do not count.
-  const auto counts = [&source](const std::string& path) {
-    return !recipes::work_queue_reliance({recipes::znode_action::merge, source, path});
+  const auto is_task = [&source](const std::string& path) {
+    return recipes::work_queue_reliance({recipes::znode_action::merge, source, path}).has_value();
   };
-  const auto deleted = std::ranges::count_if(surplus, counts);
-  const auto all =
-      std::ranges::count_if(there, [&counts](const tree_node& one) { return !is_ephemeral(one) && counts(one.path); });
+  std::ptrdiff_t deleted = 0;
+  std::ptrdiff_t all = 0;
+  auto next = surplus.begin();
+  for (const tree_node& one : there) {
+    const bool goes = next != surplus.end() && *next == one.path;
+    if (goes) ++next;
+    if (is_ephemeral(one) || is_task(one.path) || (goes && is_used_up(one, wanted))) continue;
+    ++all;
+    if (goes) ++deleted;
+  }
   if (deleted <= always_allowed || 2 * deleted <= all) return {};
   return mass_deletion(top, fmt::format("{} of the {} znodes of TARGET would be deleted", deleted, all));
 }

@@ -5,7 +5,9 @@ import json
 import signal
 import sys
 import unittest
+import uuid
 
+from durable import connection
 from tool import FACTOR, LONG_SESSION_MS, alive, tool_test, wait_until
 
 TRANSPORT = sys.argv.pop(1) if len(sys.argv) > 1 else "native"
@@ -53,6 +55,20 @@ class takeover(tool_test):
         leader.send(signal.SIGTERM)
         wait_until(plain.events, "the next leader")
         self.assertNotIn("takeover", self.succeeds("who", "/e") + self.succeeds("overview", "/"))
+
+    def test_overview_warns_if_the_next_candidate_cannot_take_over(self):
+        self.candidate()
+        standby = self.candidate()
+        old, name = connection(self.servers), f"_c_{uuid.uuid4()}-latch-0000000099"
+        self.addCleanup(old.close)
+        old.create(1, f"/e/{name}", ephemeral=True)
+        old.receive()
+        self.assertNotIn("no_takeover", self.succeeds("overview", "/", "--json"))
+        standby.send(signal.SIGTERM)
+        standby.wait()
+        report = self.zkr("overview", "/", "--json").stdout.decode()
+        self.assertIn("no_takeover", report)
+        self.assertIn("only after the session timeout", report)
 
     def test_a_copy_of_a_record_deposes_no_one(self):
         self.candidate()

@@ -92,6 +92,7 @@ class semaphore {
   /// @return The permits. Destroying the object releases them.
   /// @par Errors
   /// - `timed_out`, `cancelled`: the contender's znodes are deleted in the background.
+  /// - `invalid_state`: a lock or an election is in use on the same path.
   /// - `no_auth` or another error from the server: the server rejected a request. No znode is left behind.
   /// - `closed`, `invalid_path`, or `invalid_argument` for an invalid `count` or `permits`.
   /// - `would_deadlock`: the function was called from a callback.

@@ -59,6 +59,7 @@ class shared_mutex {
   /// @return The held lock. Destroying it releases the lock.
   /// @par Errors
   /// - `timed_out`, `cancelled`: the contender's znode is deleted in the background.
+  /// - `invalid_state`: a semaphore is in use on the same path.
   /// - `no_auth` or another error from the server: the server rejected a request. No znode is left behind.
   /// - `closed`, `invalid_path`, or `invalid_argument` for an empty pattern.
   /// - `would_deadlock`: the function was called from a callback.

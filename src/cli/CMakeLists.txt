@@ -10,6 +10,18 @@ target_link_libraries(
 cmake_path(RELATIVE_PATH CMAKE_INSTALL_FULL_LIBDIR BASE_DIRECTORY "${CMAKE_INSTALL_FULL_BINDIR}" OUTPUT_VARIABLE to_libraries)
 set_source_files_properties(common/module.cpp PROPERTIES COMPILE_DEFINITIONS "ZKRECIPES_MODULE_FOLDER=\"${to_libraries}/zkrecipes\"")
 
+# man/PAGE.txt has the sections that a man page has in addition to --help.
+file(GLOB man_files CONFIGURE_DEPENDS man/*.txt)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${man_files})
+set(man_sections "")
+foreach(file IN LISTS man_files)
+  cmake_path(GET file STEM page)
+  file(READ "${file}" text)
+  string(APPEND man_sections "{\"${page}\", R\"man(${text})man\"},\n")
+endforeach()
+configure_file(man/sections.cpp.in man_sections.cpp @ONLY)
+target_sources(zkr_cli PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/man_sections.cpp")
+
 # What the commands `elect` and `server` need.
 target_sources(
   zkr_cli

@@ -3,11 +3,14 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
+#include <array>
 #include <set>
 #include <utility>
 
 #include "cli/arguments.hpp"
 #include "cli/common/text_table.hpp"
+#include "cli/files/text_lines.hpp"
 #include "cli/wrapping.hpp"
 
 namespace zkr::cli {
@@ -34,22 +37,56 @@ std::string help_row(const std::string& name, const std::string& description, st
   return fill_lines("  ", name, 4, columns) + fill_lines(std::string(column, ' '), description, column, columns);
 }
 
-std::string related_options(std::string_view label, const std::set<CLI::Option*>& options) {
-  std::set<std::string> names;
-  for (const auto* option : options) names.insert(option->get_name());
-  return names.empty() ? "" : fmt::format(" {}: {}", label, fmt::join(names, " "));
+/// Each row has a title, the commands whose help has that title, and the options below it.
+constexpr auto option_topics = std::to_array<std::array<std::string_view, 3>>({
+    {"Waiting for the lock", "lock reserve", "try wait conflict-exit-code"},
+    {"Scheduled jobs", "lock cron",
+     "schedule once-per time-zone missed start-within attempts retry-delay time-limit max-clock-skew"},
+    {"Choosing the leader", "elect", "takeover-after priority failback handoff-grace"},
+    {"Service discovery", "register", "service id address port ssl-port payload uri-spec"},
+    {"Health checks", "elect register", "check check-interval check-timeout check-failures http"},
+    {"Failed tasks", "work", "attempts retry-delay max-retry-delay time-limit dead-letter-status"},
+    {"Moving partitions", "shard", "drain-timeout restart-grace crash-grace checkpoint-every id-wait"},
+    {"Stopping and restarting COMMAND", "lock elect cron shard", "restart warn-before stop-signal"},
+    {"Znodes and other clients", "lock reserve elect cron", "acl own-pattern extra-pattern temporary-path"},
+    {"If zkr is killed", "lock elect cron register work shard", "close-on-crash-delay session-file"},
+    {"Changing the group", "partitions", "drain undrain pause resume grow acl"},
+    {"Conditions", "find", "name ephemeral owner empty world-writable larger older newer"},
+    {"Thresholds", "check", "lag latency outstanding connections cert-days"},
+    {"Checking a job", "check", "job grace"},
+    {"Storage", "server", "data data-log snap-count snapshots-kept container-check-interval"},
+    {"Sessions and limits", "server",
+     "tick-time min-session-timeout max-session-timeout max-client-connections max-connections enforce-quota"},
+    {"TLS and authentication", "server",
+     "tls-port tls-certificate tls-clients tls-client-auth super-digest sasl-users require-sasl"},
+});
+
+bool contains_words(std::string_view text, std::string_view words) {
+  return fmt::format(" {} ", text).find(fmt::format(" {} ", words)) != std::string::npos;
 }
 
-std::string option_row(const CLI::Option& option, std::size_t columns) {
-  std::string text = display_name(option);
-  if (option.get_items_expected_max() > 0) {
-    if (!option.get_type_name().empty()) text += " " + option.get_type_name();
-    if (option.get_expected_max() > 1) text += " ...";
-    if (option.get_required()) text += " REQUIRED";
+std::string title_for(const CLI::App& command, const CLI::Option& option) {
+  if (option.get_positional()) return "Arguments";
+  const auto name = option.get_name().substr(2);
+  for (const auto& [title, commands, options] : option_topics) {
+    if (contains_words(commands, command.get_name()) && contains_words(options, name)) return std::string(title);
   }
-  if (!option.get_envname().empty()) text += " (Env:" + option.get_envname() + ")";
-  text += related_options("Needs", option.get_needs()) + related_options("Excludes", option.get_excludes());
-  return help_row(text, option.get_description(), columns);
+  return option.get_group() == command.get_help_ptr()->get_group() ? "Options" : option.get_group();
+}
+
+std::string related_options(std::string_view relation, const std::set<CLI::Option*>& options) {
+  std::set<std::string> names;
+  for (const auto* option : options) names.insert(option->get_name());
+  return names.empty() ? "" : fmt::format(".\nIt {} {}", relation, fmt::join(names, ", "));
+}
+
+/// Returns the notes of a footer, and the lines below its title "Examples:".
+std::pair<std::string, std::string> split_footer(const CLI::App& command) {
+  constexpr std::string_view title = "Examples:\n";
+  const std::string footer = command.get_footer();
+  const std::size_t at = std::min(footer.find(title), footer.size());
+  return {footer.substr(0, at == 0 ? 0 : footer.find_last_not_of('\n', at - 1) + 1),
+          footer.substr(std::min(at + title.size(), footer.size()))};
 }
 
 }  // namespace
@@ -104,31 +141,74 @@ std::string usage_arguments(const CLI::App& command) {
   return text;
 }
 
-std::string help_without_footer(const CLI::App& command) {
+std::vector<option_group> option_groups(const CLI::App& command) {
+  std::vector<option_group> groups{{"Arguments", {}}};
+  for (const auto* option : command.get_options()) {
+    const std::string title = title_for(command, *option);
+    auto group = std::ranges::find(groups, title, &option_group::title);
+    if (group == groups.end()) group = groups.insert(group, {title, {}});
+    group->options.push_back(option);
+  }
+  if (groups.front().options.empty()) groups.erase(groups.begin());
+  return groups;
+}
+
+std::string value_name(const CLI::Option& option) {
+  if (option.get_items_expected_max() == 0) return {};
+  const std::string type = option.get_positional() ? "" : option.get_type_name();
+  return (type.empty() ? "" : " " + type) + (option.get_expected_max() > 1 ? " ..." : "");
+}
+
+std::string explanation_of(const CLI::Option& option, help_form form) {
+  std::string text = option.get_description();
+  if (option.get_positional()) return text;
+  if (option.get_required()) text += ".\nThis option is required";
+  if (!option.get_envname().empty()) text += ".\nIts environment variable is " + option.get_envname();
+  text += related_options("needs", option.get_needs());
+  return form == help_form::brief ? text : text + related_options("cannot be combined with", option.get_excludes());
+}
+
+std::string examples_of(const CLI::App& command) {
+  const std::string path = command_path(command);
+  std::string all = split_footer(command).second;
+  if (path.find(' ') == std::string::npos) return all + "\n";
+  if (all.empty()) all = split_footer(*command.get_parent()).second;
+  std::string own;
+  for (std::string_view rest = all; !rest.empty();) {
+    if (const auto line = take_first_line(rest); contains_words(line, path)) own.append(line) += '\n';
+  }
+  return own;
+}
+
+std::string notes_of(const CLI::App& command, help_form form) {
+  const std::string notes = split_footer(command).first;
+  const bool is_inherited = command.get_parent() != nullptr && notes == split_footer(*command.get_parent()).first;
+  return notes.empty() || (is_inherited && form == help_form::man_page) ? "" : notes + "\n";
+}
+
+std::string help_text(const CLI::App& command, help_form form) {
   const std::size_t columns = output_columns();
+  const std::string path = command_path(command);
   std::string text = fill_lines("", command.get_description(), 0, columns);
-  text += fill_lines("Usage: zkr ", command_path(command) + " " + usage_arguments(command), 4, columns);
+  text += fill_lines("Usage: zkr ", path + " " + usage_arguments(command), 4, columns);
+  text += "\nExamples:\n" + wrap_footer(examples_of(command), columns);
   for (const auto& [title, commands] : command_groups(command)) {
     text += "\n" + fill_lines("", fmt::format("{}:", title), 0, columns);
     for (const auto* below : commands) text += help_row(below->get_name(), below->get_description(), columns);
   }
-  const auto add_section = [&](const std::string& title, const std::function<bool(const CLI::Option*)>& belongs) {
-    const auto options = command.get_options(belongs);
-    if (!options.empty()) text += "\n" + fill_lines("", title + ":", 0, columns);
-    for (const auto* option : options) text += option_row(*option, columns);
-  };
-  add_section("Positionals", [](const CLI::Option* option) { return option->get_positional(); });
-  for (const auto& group : command.get_groups()) {
-    add_section(group == command.get_help_ptr()->get_group() ? "Options" : group, [&group](const CLI::Option* option) {
-      return option->nonpositional() && option->get_group() == group;
-    });
+  for (const auto& [title, options] : option_groups(command)) {
+    text += "\n" + fill_lines("", title + ":", 0, columns);
+    for (const auto* option : options)
+      text += help_row(display_name(*option) + value_name(*option), explanation_of(*option, form), columns);
   }
-  return text;
-}
-
-std::string help_text(const CLI::App& command) {
-  const std::string footer = command.get_footer();
-  return help_without_footer(command) + (footer.empty() ? "" : "\n" + wrap_footer(footer + "\n", output_columns()));
+  std::string notes = notes_of(command, form);
+  if (form == help_form::brief && !path.empty()) {
+    const std::string page = path.substr(0, path.find(' '));
+    notes += notes.empty() ? "" : "\n";
+    notes += "For the global options, such as --servers, see zkr --help.";
+    notes += man_sections(page).empty() ? "\n" : " For more details, see zkr man " + page + ".\n";
+  }
+  return notes.empty() ? text : text + "\n" + wrap_footer(notes, columns);
 }
 
 // The layout of CLI11's own formatter depends on its version, and since 2.5 it reflows the examples in a footer.

@@ -24,11 +24,31 @@ struct command_group {
 /// Returns the part of a usage line that follows the command's name, such as "[OPTIONS] PATH".
 [[nodiscard]] std::string usage_arguments(const CLI::App& command);
 
-/// Returns the help of a command, which lists commands before options. It is wrapped if standard output is a terminal.
-[[nodiscard]] std::string help_text(const CLI::App& command);
+/// A man page also says which options exclude each other, and has the notes of a command only once for its subcommands.
+enum class help_form { brief, man_page };
 
-/// The same without the footer, which has the notes and the examples.
-[[nodiscard]] std::string help_without_footer(const CLI::App& command);
+struct option_group {
+  std::string title;
+  std::vector<const CLI::Option*> options;
+};
+
+/// Returns the positional arguments, and then the options by topic.
+[[nodiscard]] std::vector<option_group> option_groups(const CLI::App& command);
+
+/// Returns the text that follows `display_name`, such as " DURATION".
+[[nodiscard]] std::string value_name(const CLI::Option& option);
+[[nodiscard]] std::string explanation_of(const CLI::Option& option, help_form form);
+
+/// A command's footer has its notes, and ends with "Examples:". A subcommand takes its examples from its parent's if it
+/// has none of its own.
+[[nodiscard]] std::string examples_of(const CLI::App& command);
+[[nodiscard]] std::string notes_of(const CLI::App& command, help_form form);
+
+/// Returns the text of man/PAGE.txt, if that file exists. It has the form of a footer, with headings after "## ".
+[[nodiscard]] std::string_view man_sections(const std::string& page);
+
+/// Returns the help of a command, which is wrapped if standard output is a terminal.
+[[nodiscard]] std::string help_text(const CLI::App& command, help_form form = help_form::brief);
 
 /// Returns the formatter that prints `help_text` for --help. Set it before adding commands, which inherit it.
 [[nodiscard]] std::shared_ptr<CLI::FormatterBase> make_help_formatter();

@@ -9,7 +9,10 @@
 
 #include "cli/arguments.hpp"
 #include "cli/common/command_line.hpp"
+#include "cli/files/text_lines.hpp"
 #include "cli/help.hpp"
+#include "cli/wrapping.hpp"
+#include "core/ascii.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -268,12 +271,12 @@ std::string roff(std::string_view text) {
 
 std::string options_of(const CLI::App& app) {
   std::string text;
-  for (const auto* option : app.get_options()) {
-    const auto checked = option->get_type_name();
-    const auto type = checked.substr(0, checked.find(':'));
-    const std::string name = display_name(*option);
-    text += fmt::format(".TP\n\\fB{}\\fR{}\n{}\n", roff(name), type.empty() ? "" : " \\fI" + roff(type) + "\\fR",
-                        roff(option->get_description()));
+  for (const auto& [title, options] : option_groups(app)) {
+    text += fmt::format(".PP\n{}:\n", roff(title));
+    for (const auto* option : options) {
+      text += fmt::format(".TP\n\\fB{}\\fI{}\\fR\n{}\n", roff(display_name(*option)), roff(value_name(*option)),
+                          roff(explanation_of(*option, help_form::man_page)));
+    }
   }
   return text;
 }
@@ -288,8 +291,20 @@ std::string synopsis_of(const CLI::App& command, const std::string& name) {
   return text;
 }
 
-std::string notes_of(const CLI::App& command) {
-  return command.get_footer().empty() ? "" : ".nf\n" + roff(command.get_footer()) + "\n.fi\n";
+/// Converts text that has the form of a footer. man(1) fills the paragraphs, but not the lists.
+std::string roff_blocks(std::string_view blocks) {
+  constexpr std::size_t list_columns = 72;
+  const std::string wrapped = wrap_footer(blocks, list_columns);
+  std::string text;
+  for (std::string_view rest = wrapped; !rest.empty();) {
+    const auto line = take_first_line(rest);
+    if (line.starts_with("## ")) {
+      text += ".SH " + roff(detail::ascii_upper(line.substr(3))) + "\n";
+    } else {
+      text += line.empty() ? ".PP\n" : line.starts_with(' ') ? ".nf\n" + roff(line) + "\n.fi\n" : roff(line) + "\n";
+    }
+  }
+  return text;
 }
 
 }  // namespace
@@ -315,19 +330,22 @@ std::string manual_page(const CLI::App& app, const std::string& command, const s
   std::string text = fmt::format(".TH {} 1 \"\" \"zkrecipes {}\"\n.SH NAME\n{} \\- {}\n", roff(name), version,
                                  roff(name), roff(what->get_description()));
   text += ".SH SYNOPSIS\n" + synopsis_of(*what, command.empty() ? "zkr" : "zkr " + command);
+  text += ".SH EXAMPLES\n" + roff_blocks(examples_of(*what));
   if (!below.empty()) text += ".SH COMMANDS\n";
   for (const auto& [title, commands] : command_groups(*what)) {
     if (command.empty()) text += fmt::format(".SS {}\n", roff(title));
     for (const auto* one : commands) {
       text += fmt::format(".TP\n\\fB{}\\fR\n{}\n", roff(one->get_name()), roff(one->get_description()));
       if (command.empty()) continue;
-      const auto notes = notes_of(*one);  // a subcommand has no page of its own
-      text += ".RS\n" + options_of(*one) + (notes.empty() ? "" : ".PP\n" + notes) + ".RE\n";
+      // A subcommand has no page of its own.
+      text += ".RS\n" + options_of(*one) + ".PP\n" +
+              roff_blocks(notes_of(*one, help_form::man_page) + "\n" + examples_of(*one)) + ".RE\n";
     }
   }
   text += ".SH OPTIONS\n" + options_of(*what);
-  if (const auto notes = notes_of(*what); !notes.empty()) text += ".SH NOTES\n" + notes;
-  text += ".SH SEE ALSO\n";
+  if (const auto notes = notes_of(*what, help_form::man_page); !notes.empty())
+    text += ".SH NOTES\n" + roff_blocks(notes);
+  text += roff_blocks(man_sections(what->get_name())) + ".SH SEE ALSO\n";
   if (!command.empty()) return text + "\\fBzkr\\fR(1)\n";
   std::string pages;
   for (const auto* one : below)

@@ -10,9 +10,11 @@
 #include "cli/common/exit_status.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
+#include "cli/common/text_table.hpp"
 #include "cli/help.hpp"
 #include "cli/manual.hpp"
 #include "cli/suggestions.hpp"
+#include "cli/wrapping.hpp"
 #include "zkrecipes/version.hpp"
 
 // `zkr completion` and `zkr man`.
@@ -37,13 +39,12 @@ int write_pages(const CLI::App& app, const std::string& folder) {
 
 /// Returns what the man page says, for a terminal. Like the page, it includes the subcommands of a command.
 std::string page_as_text(const CLI::App& command) {
-  std::string text = help_text(command);
-  if (command.get_parent() == nullptr) return text;
-  for (const auto* below : subcommands_of(command)) {
-    const bool inherits_footer = command.get_footer().starts_with(below->get_footer());
-    text.append("\n\n").append(inherits_footer ? help_without_footer(*below) : help_text(*below));
+  std::string text = help_text(command, help_form::man_page);
+  if (command.get_parent() != nullptr) {
+    for (const auto* below : subcommands_of(command)) text += "\n\n" + help_text(*below, help_form::man_page);
   }
-  return text;
+  const auto sections = man_sections(command.get_name());
+  return sections.empty() ? text : text + "\n" + wrap_footer(sections, output_columns());
 }
 
 }  // namespace
@@ -55,7 +56,7 @@ void add_manual_commands(CLI::App& app, command_line& line) {
       ->required()
       ->check(CLI::IsMember({"bash", "zsh", "fish"}).description(""))
       ->type_name("");
-  completion->footer("To enable completion in the current bash session: source <(zkr completion bash)");
+  completion->footer("Examples:\n  source <(zkr completion bash)    Enable completion in the current bash session");
   line.on(completion, [&app, shell] { return print_raw(completion_for(*shell, all_commands(app))); });
 
   struct arguments {
@@ -73,7 +74,7 @@ void add_manual_commands(CLI::App& app, command_line& line) {
       ->type_name("DIR");
   man->footer(
       "On a terminal, the command prints plain text. A pipe or a file gets the roff source for man(1).\n\n"
-      "Example:\n"
+      "Examples:\n"
       "  zkr man lock | man -l -");
   line.on(man, [&app, given] {
     if (!given->folder.empty()) return write_pages(app, given->folder);

@@ -25,8 +25,9 @@ namespace zkr::cli {
 namespace {
 
 constexpr const char* footer =
-    R"(Run `zkr SUBCOMMAND --help` for the options and examples of a command, or read its man page, such
-as zkr-lock(1). The manual is in the Debian package zkrecipes-doc.
+    R"(Run `zkr SUBCOMMAND --help` for the options and examples of a command, and `zkr man SUBCOMMAND` for
+more details. `zkr man` describes paths, input files and the file of --config.
+The manual is in the Debian package zkrecipes-doc.
 A DURATION is an integer with a unit, such as 500ms, 10s, 2m, 24h or 7d.
 The exit status is 0 on success, 1 on failure and 2 for a usage error. `check`, `doctor`,
 `overview`, `queue put` and the commands that run a COMMAND have further exit statuses, which their
@@ -151,8 +152,6 @@ int run_tool(int argc, char** argv) {
   }
   app.footer(footer);  // Set only now, because commands would inherit it.
   for (auto* command : app.get_subcommands({})) {
-    const auto own = command->get_footer();
-    command->footer(own + (own.empty() ? "" : "\n\n") + "For the global options, such as --servers, see zkr --help.");
     // Without this callback, CLI11 2.1 reads the environment variables of every command, which would overwrite the
     // options of the chosen command.
     if (has_command && command->get_name() != arguments[index]) command->parse_complete_callback([] {});

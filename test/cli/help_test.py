@@ -103,9 +103,41 @@ class help_texts(unittest.TestCase):
         for command in commands():
             if not command or not below(command):
                 self.assertIn(usage(command), man_page(command).partition(".SH SYNOPSIS\n")[2].partition(".SH ")[0].splitlines())
-            notes = output(*command, "--help").partition("\nOptions:\n")[2]
-            for line in re.findall(r"^\S.*[^:\n]$", notes, re.MULTILINE):
-                self.assertIn(line, man_page(command), command)
+            for line in re.findall(r"^\S.*[^:\n]$", output(*command, "--help").partition("\nOptions:\n")[2], re.MULTILINE):
+                if not line.startswith("For the global options"):
+                    self.assertIn(" ".join(line.split()), " ".join(man_page(command).split()), command)
+
+    def test_every_help_begins_with_the_purpose_and_examples_of_that_command(self):
+        for command in commands():
+            head = re.match(r"[A-Z].*\nUsage: .*\n\nExamples:\n((?:  .*\n)+)\n", output(*command, "--help"))
+            self.assertTrue(head, command)
+            self.assertRegex(head[1], rf"\bzkr\b.* {' '.join(command)}", command)
+            self.assertNotRegex(output(*command, "--help"), "Positionals|REQUIRED|Excludes|Needs:|Env:")
+
+    def test_the_options_of_the_examples_exist(self):
+        for command in commands():
+            known = re.findall(r"--[\w-]+", output("--help") + man_page(command).partition(".SH EXAMPLES")[2].partition(".SH ")[2])
+            for example in output(*command, "--help").split("\n\n")[1].splitlines():
+                if command and f"zkr {' '.join(command)} " in example:
+                    own = re.split(r" -- |  |[|&']", example.partition(f"zkr {' '.join(command)} ")[2])[0]
+                    self.assertLessEqual(set(re.findall(r"--[\w-]+", own)), set(known), example)
+
+    def test_groups_of_options_are_short(self):
+        for command in commands():
+            for block in output(*command, "--help").split("\n\n"):
+                self.assertLessEqual(len(re.findall(r"^  -", block, re.MULTILINE)), 13, (command, block.partition("\n")[0]))
+        self.assertRegex(output("lock", "--help"), r"\nScheduled jobs:\n  --schedule ")
+
+    def test_every_file_of_sections_is_in_its_man_page_and_the_help_refers_to_it(self):
+        files = list(ROOT.glob("src/cli/man/*.txt"))
+        self.assertTrue(files)
+        for file in files:
+            command = () if file.stem == "zkr" else (file.stem,)
+            self.assertIn(" ".join(("zkr man", *command)), output(*command, "--help"))
+            page = " ".join(man_page(command).split())
+            for line in file.read_text("utf-8").splitlines():
+                words = f".SH {line[3:].upper()}" if line.startswith("## ") else " ".join(line.split())
+                self.assertIn(words, page.replace(" .fi .nf", ""), file)
 
     def test_no_text_names_a_path_of_the_repository(self):
         self.assertEqual([(origin, found[0]) for origin, text in texts() if (found := REPOSITORY_PATH.search(text))], [])

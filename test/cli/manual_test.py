@@ -100,7 +100,7 @@ class manual(tool_test):
         self.assertEqual(set(pages), {"zkr"} | {f"zkr-{name}" for name in commands})
         self.assertEqual(pages["zkr-lock"], self.succeeds("man", "lock"))
         for name in commands:
-            for option in re.findall(r"--[a-z][a-z-]+", self.succeeds(name, "--help").partition("Options:")[2].partition("\n\n")[0]):
+            for option in re.findall(r"--[a-z][a-z-]+", self.succeeds(name, "--help").partition("For the global options")[0]):
                 self.assertIn(option.replace("-", "\\-"), pages[f"zkr-{name}"])
         if shutil.which("groff"):
             for page in self.folder.glob("*.1"):

@@ -7,7 +7,8 @@ import unittest
 
 from help_test import commands, output, usage
 from options_test import PARSED_TYPES, SAMPLES, mentions, options, with_sample
-from tool import tool_test
+from reference_test import tool_reference
+from tool import TOOL, tool_test
 
 SOURCES = ("typed", "file", "variable")  # The first one wins.
 # The parser rejects this word after it has checked everything else, so the command does not run.
@@ -17,12 +18,17 @@ SAMPLES.update({"--http": "127.0.0.1:1", "--latency": ":7s"})
 
 
 def row(command, option):
-    return re.search(rf"^  (?:\S+,)?{option}(?![\w-]).*", output(*command, "--help"), re.MULTILINE)[0]
+    return " ".join(re.search(rf"^  (?:\S+,)?{option}(?![\w-]).*(?:\n   .*)*", output(*command, "--help"), re.MULTILINE)[0].split())
 
 
-def related(command, option, label):
-    found = re.search(rf"{label}:((?: \S+(?<!:)(?!\S))+)", row(command, option))
-    return [name for name in found[1].split() if name.startswith("--")] if found else []
+def needed_by(command, option):
+    found = re.search(r"It needs (--.*)", row(command, option))
+    return found[1].split(", ") if found else []
+
+
+def excluded_by(command, option):
+    names = ",".join(options(command)[option][0])
+    return [name for name in tool_reference.conflicts(TOOL, command).get(names, []) if name.startswith("--")]
 
 
 def every_option():
@@ -47,7 +53,7 @@ class option_sources(tool_test):
                  "--target-login": (("mirror",), "/a /b", "")}
         self.env |= dict.fromkeys(("ZKR_PASSWORD", "ZKR_SOURCE_PASSWORD", "ZKR_TARGET_PASSWORD"), "")
         for (option, (command, rest, prefix)), count in itertools.product(cases.items(), (1, 2, 3)):
-            variable = re.search(r"Env:(\w+)", row(command, option))[1]
+            variable = re.search(r"Its environment variable is (\w+)", row(command, option))[1]
             for given in itertools.combinations(SOURCES, count):
                 with self.subTest(option=option, given=given):
                     said = self.run_with(command, [option, prefix + "by-typed"] * ("typed" in given) + rest.split(),
@@ -60,13 +66,13 @@ class option_sources(tool_test):
             if options(command)[option][1] not in PARSED_TYPES:
                 continue
             with self.subTest(command=command, option=option):
-                needed = [word for other in related(command, option, "Needs") for word in with_sample(command, other)]
+                needed = [word for other in needed_by(command, option) for word in with_sample(command, other)]
                 typed = self.parse(command, [*needed, option, "?!"])
                 self.assertEqual(self.parse(command, needed, [(option, "?!")]), typed)
                 self.assertEqual(self.parse(command, [*needed, option, "?!"], [with_sample(command, option)]), typed)
 
     def test_conflicts_are_judged_after_typed_options_have_replaced_defaults(self):
-        pairs = [(command, option, other) for command, option in every_option() for other in related(command, option, "Excludes")]
+        pairs = [(command, option, other) for command, option in every_option() for other in excluded_by(command, option)]
         self.assertIn((("lock",), "--shared", "--exclusive"), pairs)
         for command, *pair in pairs:
             one, other = (with_sample(command, option) for option in pair)
@@ -82,7 +88,7 @@ class option_sources(tool_test):
 
     def test_only_a_typed_option_requires_another(self):
         for command, option in every_option():
-            if related(command, option, "Needs"):
+            if needed_by(command, option):
                 with self.subTest(command=command, option=option):
                     self.assertIn("requires", self.parse(command, with_sample(command, option)))
                     self.assertIn(STOP, self.parse(command, file=[with_sample(command, option)]))

@@ -27,14 +27,18 @@ class reference(unittest.TestCase):
             explained = {name for row in rows for name in re.split(r",? ", row)} | {"-h", "--help"}
             self.assertEqual({word for word in words[command].split() if word.startswith("-")} - explained, set(), command)
 
+    def test_conflicts_come_from_the_section_of_their_own_command(self):
+        self.assertEqual(tool_reference.conflicts(TOOL, ("acl", "set")), {"-r,-R,--recursive": ["--version"], "--version": ["--recursive"]})
+        self.assertEqual([tool_reference.conflicts(TOOL, command) for command in (("acl",), ("acl", "get"))], [{}, {}])
+
     def test_a_flag_without_an_explanation_is_an_error(self):
         row, = tool_reference.read_rows(["  --bare N".ljust(30)])
         with self.assertRaisesRegex(ValueError, "'--bare N' has no explanation"):
-            tool_reference.argument_row("zkr ls", *row, {})
+            tool_reference.argument_row("zkr ls", *row, [], {})
 
     def test_a_long_explanation_appears_once(self):
         explained, long = {}, " ".join(["word"] * 15)
-        rows = [tool_reference.argument_row(command, "--flag", long, explained)[1] for command in ("zkr queue put", "zkr lock")]
+        rows = [tool_reference.argument_row(command, "--flag", long, [], explained)[1] for command in ("zkr queue put", "zkr lock")]
         self.assertEqual(rows, [long + ".", "See [`zkr queue put`](#zkr-queue-put)."])
 
 

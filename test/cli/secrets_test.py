@@ -68,7 +68,7 @@ class secrets_test(tool_test):
         defaults = self.folder / "defaults"
         variants = itertools.cycle(itertools.product(("option", "variable", "file"), ("", "--verbose", "--json", "", "--verbose")))
         for command in every_command():
-            has_json = "--json" in output(*command, "--help").split("\n\nExamples")[0].split()
+            has_json = "\n  --json " in output(*command, "--help")
             for text in self.wrong:
                 source, flag = next(variants)
                 defaults.write_text(f"servers = '{text}'\n")

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Crosses every subcommand that runs a COMMAND with every fault of its surroundings. Usage: surroundings_test.py ZKR [CLASS]
 
-The table COMMANDS has the differences that docs/tool/tool_run.md explains. Each test runs all of its rows at the same time."""
+The table COMMANDS has the differences that zkr-lock(1) explains. Each test runs all of its rows at the same time."""
 
 import concurrent.futures
 import contextlib

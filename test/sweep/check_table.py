@@ -63,7 +63,7 @@ def swept_operations(listing: str) -> set[str]:
 
 def commands(help_text: str) -> set[str]:
     section = help_text.partition("\nOptions:\n")[0]
-    return set(re.findall(r"^  (\w+) ", section, re.MULTILINE))
+    return set(re.findall(r"^  (\w+)  ", section, re.MULTILINE))
 
 
 def table(page: str, heading: str) -> dict[str, str]:

@@ -43,7 +43,7 @@ case with Curator, kazoo and other clients that have no leases: stop the holder'
 With --lease, the command deletes the znode of such a holder after about DURATION. Two processes can then hold the
 lock at once, if the holder has no lease or its session timeout is longer than DURATION.
 
-Example:
+Examples:
   zkr break /jobs/nightly)";
 
 struct break_arguments {

@@ -4,7 +4,7 @@
 
 #include "core/files/whole_file.hpp"
 
-// The limits for every file that the tool reads. docs/tool/tool.md lists them.
+// The limits for every file that the tool reads. src/cli/man/zkr.txt lists them.
 namespace zkr::cli {
 
 using detail::max_settings_bytes;

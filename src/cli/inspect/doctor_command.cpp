@@ -23,13 +23,6 @@ lines, expiring certificates and clock skew. It compares the list with the ensem
 settings of the clients and of the servers that keep them. If the servers do not tell their tickTime, it assumes Apache's
 sample configuration for this.
 
-With PATH, it also checks that znode and its descendants. It reports lock and election contenders that are persistent,
-disconnected or being broken. It warns when a sequence counter has used 50% of its range, and reports a problem at 90%.
-It warns if 1,000 or more znodes look like the paths of unused locks, and if a znode with data or an ACL of its own may
-be a container, because only ephemeral znodes keep it from being empty.
-It also reports every problem and warning of `zkr overview`, such as an overdue job, a stuck work queue, or a partition
-that has no owner or keeps crashing.
-
 The command opens a session with each server, and creates and deletes one znode. It lists the checks that it had to
 skip. To allow all checks on Apache ZooKeeper, add this line to zoo.cfg:
   4lw.commands.whitelist=srvr,mntr,conf,cons,dump,hash

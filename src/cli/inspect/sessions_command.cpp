@@ -22,12 +22,6 @@ constexpr const char* sessions_footer =
     R"(Queries the servers in HOSTS, or in --servers, with the four-letter commands cons and dump. Apache ZooKeeper answers
 them only if zoo.cfg allows it: 4lw.commands.whitelist=srvr,cons,dump
 
-SINCE is the time at which the connection was opened. EXPIRES is the time at which the session expires unless its
-client is heard from again. NODES is the number of its ephemeral znodes.
-
-A session without SERVER and CLIENT does not prove that its client is dead. The client may be connected to a server
-that was not queried, and Apache ZooKeeper 3.9 lists the clients of its TLS port only if zkr queries that port.
-
 With several servers, the command also queries the voters that the list lacks. If a server could not be queried, the
 command prints the sessions that it has found, names that server, and exits with status 1.
 

@@ -19,7 +19,10 @@ ensemble's own configuration. The table includes voters that the list lacks. The
 has a quorum. If requests are waiting on a server, the command also tests whether the ensemble commits writes.
 
 The exit status is 0 if there is a quorum with a leader, or a standalone server. If the list names only one server,
-that server must be the leader. The exit status is 1 otherwise, if writes stall, and if the quorum is unknown.)";
+that server must be the leader. The exit status is 1 otherwise, if writes stall, and if the quorum is unknown.
+
+Examples:
+  zkr status zk1,zk2,zk3)";
 
 std::vector<testing::member_status> status_rows(const ensemble_survey& survey) {
   std::vector<testing::member_status> rows;

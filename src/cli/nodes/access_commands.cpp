@@ -100,6 +100,7 @@ void add_access_commands(CLI::App& app, command_line& line) {
   line.on(set, [&line, given] { return change_acl(line.with, *given); });
 
   auto* whoami = app.add_subcommand("whoami", "Print the identities that the server has authenticated for this client");
+  whoami->footer("Examples:\n  zkr --login ann whoami");
   line.on(whoami, [&line] { return print_identities(line.with); });
 }
 

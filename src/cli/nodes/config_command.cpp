@@ -37,6 +37,7 @@ Examples:
   zkr config publish /app/config settings.txt            Replace the whole configuration
   zkr config set /app/config limit=20 --remove colour    Set one key and remove another
   zkr config get /app/config limit                       Print one value
+  zkr config history /app/config                         List the generations
   zkr config rollback /app/config 3                      Publish the content of generation 3 again
   zkr config watch /app/config                           Print changes as they are published)";
 

@@ -6,7 +6,7 @@
 
 #include "zkrecipes/recipes/config_store.hpp"
 
-// The files that `zkr config publish` reads. docs/tool/tool_znodes.md describes the formats and their detection.
+// The files that `zkr config publish` reads. src/cli/man/config.txt describes the formats and their detection.
 namespace zkr::cli {
 
 enum class config_format { detect, lines, properties, env, json };

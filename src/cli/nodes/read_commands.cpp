@@ -77,7 +77,7 @@ CLI::Option* add(CLI::App& app, command_line& line, const char* name, const char
     std::string path = "/";
     bool json = false;
   };
-  auto* command = app.add_subcommand(name, meaning);
+  auto* command = app.add_subcommand(name, meaning)->footer(fmt::format("Examples:\n  zkr {} /app", name));
   const auto given = std::make_shared<arguments>();
   auto* const path = add_path(*command, given->path);
   command->add_flag("--json", given->json, "Print JSON");

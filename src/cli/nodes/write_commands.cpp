@@ -94,6 +94,8 @@ int create(client& with, const connection_settings& settings, const create_argum
 
 void add_create(CLI::App& app, command_line& line) {
   auto* command = app.add_subcommand("create", "Create a znode and print its path");
+  command->footer(
+      "Examples:\n  zkr create -p /app/greeting hello\n  zkr create /app/item- --mode sequential --file item.json");
   const auto given = std::make_shared<create_arguments>();
   command
       ->add_option("PATH", given->path, "Path of the znode (with --mode sequential, the server appends a number to it)")
@@ -138,6 +140,8 @@ void add_set_data(CLI::App& app, command_line& line) {
     bool has_data = false;
   };
   auto* command = app.add_subcommand("set", "Replace the data of a znode and print its new version");
+  command->footer(
+      "Examples:\n  zkr set /app/greeting welcome\n  zkr set /app/settings --file settings.json --version 3");
   const auto given = std::make_shared<arguments>();
   add_path(*command, given->path);
   add_data(*command, given->data);
@@ -172,7 +176,11 @@ such as a client of kazoo, a worker that is running a task, or the owner of a re
 --recursive, it does not delete the znode of a holder or a waiter. It never deletes only a part of a work queue or of a
 configuration store.
 
-If other clients keep creating znodes in the tree for --timeout, the command fails and says how many it has deleted.)";
+If other clients keep creating znodes in the tree for --timeout, the command fails and says how many it has deleted.
+
+Examples:
+  zkr rm /app/greeting
+  zkr rm -r /app)";
 
 struct removal_arguments {
   std::vector<std::string> paths;

@@ -45,7 +45,8 @@ Examples:
   zkr queue put /jobs/thumbnails photo-17.jpg
   zkr queue work /jobs/thumbnails -- xargs -0 make-thumbnail
   zkr queue status /jobs/thumbnails --dead
-  zkr queue retry /jobs/thumbnails --all)";
+  zkr queue retry /jobs/thumbnails --all
+  zkr queue discard /jobs/thumbnails 17)";
 
 constexpr const char* queue_put_footer =
     R"(Prints the ID of each task. The tasks of one call are added together or not at all, so a call

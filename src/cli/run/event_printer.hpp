@@ -15,7 +15,7 @@ enum class end_reason {
   lost,      ///< It was taken away before the lease ran out, for example by deleting the znode.
 };
 
-/// Prints the events of an election or a lock, as text or as JSON lines (see docs/tool/tool_run.md).
+/// Prints the events of an election or a lock, as text or as JSON lines (see docs/reference/formats.md).
 ///
 /// The tool and its command rely on a renewal only after its line has been printed. If the reader has not consumed a
 /// line by the announced end of the lease, the write counts as failed, because no process may work under the grant any

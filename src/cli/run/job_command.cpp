@@ -48,6 +48,7 @@ void add_job_command(CLI::App& app, command_line& line) {
 
 Examples:
   zkr job pause /jobs/backup
+  zkr job resume /jobs/backup
   zkr job retry /jobs/backup)");
 }
 

@@ -31,8 +31,7 @@ waits for its background processes, except for daemons. It terminates COMMAND an
 descendants before it releases the lock, and before its lease runs out. COMMAND's environment
 contains ZKR_FENCING_TOKEN, ZKR_STEP, ZKR_PATH, ZKR_NODE and ZKR_ID. Pass the token to every
 resource that COMMAND writes to, and have the resource reject tokens smaller than the largest one it
-has seen. The steps of a reservation share a token, so for equal tokens compare ZKR_STEP, which
-increases with each step, and is 0 without --reserved.
+has seen. The steps of a reservation share a token, so for equal tokens compare ZKR_STEP.
 
 COMMAND can use the terminal. The options -n, -w, -s, -x and -E work as in flock(1). So does -c,
 but with /bin/sh instead of $SHELL. You can omit the `--`, unless COMMAND has one of its own.

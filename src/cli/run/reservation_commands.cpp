@@ -34,7 +34,7 @@ constexpr const char* release_footer =
 The exit status is 0 if zkr has ended the reservation, 111 if the lock is not reserved for ID, and 1
 after any other failure, such as a `zkr reserve` for ID that is still waiting.
 
-Example:
+Examples:
   zkr release /deploy "$RUN_ID")";
 
 struct reservation_arguments : contender_options, wait_options {

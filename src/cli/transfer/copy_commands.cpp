@@ -61,9 +61,6 @@ It keeps the ancestors of an ephemeral znode in TARGET, and fails if it would ha
 It does not copy reservations and pauses either. If SOURCE has one that has not expired, the command names it, mirrors
 everything else, and exits with status 1.
 
-If a work queue, a configuration store or a partition group changes while the command reads it, the command mirrors
-that recipe again, and fails after 5 such attempts. If any other znode changes, it prints a warning.
-
 Without --allow-empty, the command changes nothing if it would delete more than half of the znodes of TARGET and more
 than ten, or all descendants of TARGET. Znodes that recipes use up, such as a queue's tasks, do not count toward the half.
 To keep a standby up to date, run the command in a loop. Before clients switch to TARGET, stop them and run it once more.

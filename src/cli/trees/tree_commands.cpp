@@ -53,7 +53,7 @@ editor fails, or if another client has modified the znode in the meantime. If yo
 are kept in a file, whose name is printed on standard error.
 If the original data does not end with a newline, the final newline that editors add is removed.
 
-Example:
+Examples:
   EDITOR='code --wait' zkr edit /app/config)";
 
 /// Parses a number of bytes, such as "512", "100k" or "1m".

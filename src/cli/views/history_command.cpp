@@ -31,6 +31,7 @@ void add_history_command(CLI::App& app, command_line& line) {
   const auto given = std::make_shared<arguments>();
   add_path(*command, given->path)->description("Path of the job's lock, as given to zkr lock or zkr cron");
   command->add_flag("--json", given->json, "Print JSON");
+  command->footer("Examples:\n  zkr history /jobs/nightly");
   line.on(command, [&line, given] { return show_history(line.with, given->path, given->json); });
 }
 

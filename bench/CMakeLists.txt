@@ -1,13 +1,16 @@
 find_package(CLI11 REQUIRED)
 
+# With -I, the script bench/compare would hide the standard header of that name.
+add_compile_options("-iquote${CMAKE_CURRENT_SOURCE_DIR}")
+
 # What bench/server sends to servers.
-add_executable(bench_load load.cpp)
+add_executable(bench_load throughput/load.cpp)
 zkr_private_includes(bench_load)
 target_link_libraries(bench_load PRIVATE zkrecipes_core fmt::fmt CLI11::CLI11)
 
 # What bench/client runs: the client beside bare calls of the C library.
 if(ZKRECIPES_HAS_LIBZOOKEEPER)
-  add_executable(bench_calls calls.cpp)
+  add_executable(bench_calls throughput/calls.cpp)
   target_link_libraries(bench_calls PRIVATE zkrecipes ZooKeeperMT::ZooKeeperMT fmt::fmt CLI11::CLI11)
   target_compile_definitions(bench_calls PRIVATE THREADED)  # zookeeper.h: with its blocking functions
   if(TARGET zkrecipes_tls)
@@ -20,18 +23,18 @@ add_executable(zkr_peer_bench peers/peer_bench.cpp)
 target_link_libraries(zkr_peer_bench PRIVATE zkrecipes fmt::fmt)
 
 # The proxy that delays each round trip, and counts the traffic.
-add_executable(bench_delay delay.cpp)
+add_executable(bench_delay proxy/delay.cpp)
 target_compile_features(bench_delay PRIVATE cxx_std_20)
 
 # The workloads of bench/crowd.
 add_subdirectory(crowds)
 
 # What bench/cache compares with Curator's.
-add_executable(bench_cache cache.cpp)
+add_executable(bench_cache throughput/cache.cpp)
 target_link_libraries(bench_cache PRIVATE zkrecipes fmt::fmt)
 
 # What bench/work-queue compares with the queues of Curator and kazoo.
-add_executable(bench_queue queue.cpp)
+add_executable(bench_queue throughput/queue.cpp)
 target_link_libraries(bench_queue PRIVATE zkrecipes fmt::fmt)
 
 # The candidate that bench/failover compares with those of Curator and kazoo.
@@ -45,15 +48,15 @@ if(TARGET zkrecipes_companion)
 endif()
 
 # The other clients of the ensemble in bench/host-failure.
-add_executable(bench_bystanders bystanders.cpp)
+add_executable(bench_bystanders availability/bystanders.cpp)
 target_link_libraries(bench_bystanders PRIVATE zkrecipes)
 
 # The clients of bench/server-restart.
-add_executable(bench_holders holders.cpp)
+add_executable(bench_holders availability/holders.cpp)
 target_link_libraries(bench_holders PRIVATE zkrecipes fmt::fmt)
 
 # The candidates of bench/steering.
-add_executable(bench_steering steering.cpp)
+add_executable(bench_steering availability/steering.cpp)
 target_link_libraries(bench_steering PRIVATE zkrecipes fmt::fmt)
 
 # Everything that bench/all runs.

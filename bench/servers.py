@@ -97,7 +97,7 @@ def round_trip_us(port: int, pings: int = 50) -> float:
 
 
 class counting_proxy(subprocess.Popen[str]):
-    """A running bench_delay. The comment in delay.cpp lists its commands."""
+    """A running bench_delay. The comment in proxy/delay.cpp lists its commands."""
 
     def __init__(self, port: int, delay_us: float) -> None:
         super().__init__([str(BUILD / "bench/bench_delay"), str(port), str(round(delay_us))],

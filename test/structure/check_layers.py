@@ -173,7 +173,7 @@ PUBLIC_HEADERS = {
 # The one file that includes the header of ZooKeeper's C client; itself included in src/transport only.
 ZOOKEEPER_FILE = "src/transport/c_library.hpp"
 # And what that client is measured beside.
-BARE_FILE = "bench/calls.cpp"
+BARE_FILE = "bench/throughput/calls.cpp"
 # asio costs seconds a file: it stands in few, and in no private header.
 ASIO_FILES = {
     "bench/crowds/crowd.cpp",

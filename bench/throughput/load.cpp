@@ -22,7 +22,7 @@
 #include <string>
 #include <vector>
 
-#include "client.hpp"
+#include "throughput/client.hpp"
 
 namespace {
 

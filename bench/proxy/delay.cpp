@@ -29,7 +29,7 @@
 #include <system_error>
 #include <vector>
 
-#include "traffic.hpp"
+#include "proxy/traffic.hpp"
 
 namespace {
 

@@ -3,6 +3,7 @@
 #include "recipes/change_notifications/change_watch.hpp"
 #include "recipes/change_notifications/publication_machine.hpp"
 #include "recipes/change_notifications/recipe_name.hpp"
+#include "recipes/common/bound_call.hpp"
 #include "recipes/common/campaign.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
@@ -32,8 +33,9 @@ std::optional<error> why_refused(const operations& client, const change_notifica
 }
 
 /// `done` runs on the client's inner strand, or inside this call.
-void begin(const operations& client, const change_notifications_options& at, std::shared_ptr<recipes::receipts> box,
-           std::string data, transaction update, handler<std::int64_t> done, call_options wait) {
+void begin_publish(const operations& client, const change_notifications_options& at,
+                   std::shared_ptr<recipes::receipts> box, std::string data, transaction update,
+                   handler<std::int64_t> done, call_options wait) {
   if (auto refusal = why_refused(client, at)) return done(*std::move(refusal));
   if (!wait.timeout) wait.timeout = recipes::default_timeout;
   auto machine =
@@ -59,15 +61,14 @@ change_notifications::change_notifications(operations client, change_notificatio
 }
 
 result<std::int64_t> change_notifications::publish(std::string data, transaction update, call_options wait) {
-  return recipes::block_on<std::int64_t>(client_, recipes::change_recipe, [&](handler<std::int64_t> done) {
-    begin(client_, options_, receipts_, std::move(data), std::move(update), std::move(done), std::move(wait));
-  });
+  return recipes::bind_call(begin_publish, client_, options_, receipts_, std::move(data), std::move(update))
+      .block<std::int64_t>(recipes::change_recipe, wait);
 }
 
 void change_notifications::async_publish(std::string data, transaction update, handler<std::int64_t> done,
                                          call_options wait) {
-  begin(client_, options_, receipts_, std::move(data), std::move(update),
-        recipes::on_handlers(client_, std::move(done)), std::move(wait));
+  recipes::bind_call(begin_publish, client_, options_, receipts_, std::move(data), std::move(update))
+      .async(std::move(done), wait);
 }
 
 subscription change_notifications::observe(unique_function<void(const change_report&)> handler) {

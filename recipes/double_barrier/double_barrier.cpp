@@ -1,5 +1,6 @@
 #include "zkrecipes/recipes/double_barrier.hpp"
 
+#include "recipes/common/bound_call.hpp"
 #include "recipes/double_barrier/enter_machine.hpp"
 #include "recipes/double_barrier/leave_machine.hpp"
 #include "zkrecipes/move_assign.hpp"
@@ -100,15 +101,13 @@ result<void> barrier_member::leave(call_options wait) {
   if (!where_) return error(errc::ownership_lost, "double_barrier");
   if (auto why = recipes::why_not_block(where_->client, "double_barrier")) return *std::move(why);
   const auto from = std::move(where_);
-  return recipes::block_on<void>(from->client, "double_barrier", [&](handler<void> done) {
-    begin_leave(from->client, from->own, std::move(done), std::move(wait));
-  });
+  return recipes::bind_call(begin_leave, from->client, from->own).block<void>("double_barrier", wait);
 }
 
 void barrier_member::async_leave(handler<void> done, call_options wait) {
   if (!where_) return done(error(errc::ownership_lost, "double_barrier"));
   const auto from = std::move(where_);
-  begin_leave(from->client, from->own, recipes::on_handlers(from->client, std::move(done)), std::move(wait));
+  recipes::bind_call(begin_leave, from->client, from->own).async(std::move(done), wait);
 }
 
 // ---- double_barrier -------------------------------------------------------------------------------------------------

@@ -9,6 +9,13 @@ namespace zkr::recipes {
 namespace {
 
 constexpr std::string_view cohort_name = "mutex";
+constexpr int largest_cohort = 1000;
+
+std::optional<error> why_invalid_cohort(const mutex_options& options) {
+  if (options.cohort >= 1 && options.cohort <= largest_cohort) return std::nullopt;
+  return error(errc::invalid_argument, cohort_name, options.path,
+               "cohort: must be between 1 and 1000, not " + std::to_string(options.cohort));
+}
 
 }  // namespace
 
@@ -24,6 +31,7 @@ struct cohort::step {
 };
 
 void cohort::acquire(handler<maybe_lock> done, const call_options& wait) {
+  if (auto why = why_invalid_cohort(at_)) return done(*std::move(why));
   const auto lock = std::make_shared<maybe_lock>();  // released if the wait has already ended
   const auto who = std::make_shared<handler<maybe_lock>>();
   auto ended = [self = shared_from_this(), who, lock, done = std::move(done)](const result<void>& how) mutable {
@@ -43,6 +51,7 @@ void cohort::acquire(handler<maybe_lock> done, const call_options& wait) {
 }
 
 void cohort::try_acquire(handler<maybe_lock> done, call_options wait) {
+  if (auto why = why_invalid_cohort(at_)) return done(*std::move(why));
   if (origin_.inherited()) return done(error(errc::closed, cohort_name, at_.path));
   bool free = false;
   {

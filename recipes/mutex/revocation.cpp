@@ -1,3 +1,4 @@
+#include "recipes/common/bound_call.hpp"
 #include "recipes/common/campaign.hpp"
 #include "recipes/common/queue/reservation_name.hpp"
 #include "zkrecipes/path.hpp"
@@ -25,12 +26,11 @@ void ask(const operations& client, const mutex_options& at, const lock_contender
 }  // namespace
 
 result<void> mutex::request_revocation(const lock_contender& whom, call_options wait) {
-  return recipes::block_on<void>(
-      client_, name, [&](handler<void> done) { ask(client_, options_, whom, std::move(done), std::move(wait)); });
+  return recipes::bind_call(ask, client_, options_, whom).block<void>(name, wait);
 }
 
 void mutex::async_request_revocation(const lock_contender& whom, handler<void> done, call_options wait) {
-  ask(client_, options_, whom, recipes::on_handlers(client_, std::move(done)), std::move(wait));
+  recipes::bind_call(ask, client_, options_, whom).async(std::move(done), wait);
 }
 
 subscription mutex::on_revocation_request(const held_lock& lock, unique_function<void()> handler) {

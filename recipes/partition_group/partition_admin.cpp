@@ -1,6 +1,7 @@
 #include <functional>
 #include <utility>
 
+#include "recipes/common/bound_call.hpp"
 #include "recipes/common/campaign.hpp"
 #include "recipes/partition_group/group_records.hpp"
 #include "recipes/partition_group/group_view.hpp"
@@ -104,14 +105,12 @@ void start_change(const operations& client, const std::string& path, admin_chang
 }
 
 result<void> apply_change(const operations& client, const std::string& path, admin_change change, call_options wait) {
-  return block_on<void>(client, group_recipe, [&](handler<void> done) {
-    start_change(client, path, std::move(change), std::move(done), std::move(wait));
-  });
+  return bind_call(start_change, client, path, std::move(change)).block<void>(group_recipe, wait);
 }
 
 void async_apply_change(const operations& client, const std::string& path, admin_change change, handler<void> done,
                         call_options wait) {
-  start_change(client, path, std::move(change), on_handlers(client, std::move(done)), std::move(wait));
+  bind_call(start_change, client, path, std::move(change)).async(std::move(done), wait);
 }
 
 void read_status(const operations& client, const std::string& path, handler<partition_map> done, call_options wait) {
@@ -133,13 +132,11 @@ partition_admin::partition_admin(operations client, std::string path, acl_list a
     : client_(std::move(client)), path_(std::move(path)), acl_(std::move(acl)) {}
 
 result<partition_map> partition_admin::status(call_options wait) {
-  return recipes::block_on<partition_map>(client_, "status", [&](handler<partition_map> done) {
-    recipes::partitions::read_status(client_, path_, std::move(done), std::move(wait));
-  });
+  return recipes::bind_call(recipes::partitions::read_status, client_, path_).block<partition_map>("status", wait);
 }
 
 void partition_admin::async_status(handler<partition_map> done, call_options wait) {
-  recipes::partitions::read_status(client_, path_, recipes::on_handlers(client_, std::move(done)), std::move(wait));
+  recipes::bind_call(recipes::partitions::read_status, client_, path_).async(std::move(done), wait);
 }
 
 result<void> partition_admin::drain(std::string id, call_options wait) {

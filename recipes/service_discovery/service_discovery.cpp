@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/retried_read.hpp"
+#include "recipes/common/bound_call.hpp"
 #include "recipes/common/campaign.hpp"
 #include "recipes/common/registration/endpoints.hpp"
 #include "recipes/common/registration/plain_registration.hpp"
@@ -234,15 +235,14 @@ service_view service_discovery::observe(const std::string& service,
 
 result<service_provider> service_discovery::provide(const std::string& service, service_provider_options options,
                                                     call_options wait) {
-  return recipes::block_on<service_provider>(client_, discovery_recipe, [&](handler<service_provider> done) {
-    begin_provider(client_, child_of(options_.base_path, service), options, std::move(done), std::move(wait));
-  });
+  return recipes::bind_call(begin_provider, client_, child_of(options_.base_path, service), options)
+      .block<service_provider>(discovery_recipe, wait);
 }
 
 void service_discovery::async_provide(const std::string& service, service_provider_options options,
                                       handler<service_provider> done, call_options wait) {
-  begin_provider(client_, child_of(options_.base_path, service), options,
-                 recipes::on_handlers(client_, std::move(done)), std::move(wait));
+  recipes::bind_call(begin_provider, client_, child_of(options_.base_path, service), options)
+      .async(std::move(done), wait);
 }
 
 }  // namespace zkr

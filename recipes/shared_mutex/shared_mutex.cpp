@@ -1,5 +1,6 @@
 #include "zkrecipes/recipes/shared_mutex.hpp"
 
+#include "recipes/common/bound_call.hpp"
 #include "recipes/common/campaign.hpp"
 #include "recipes/common/converted.hpp"
 #include "recipes/common/queue/acquisitions.hpp"
@@ -95,24 +96,20 @@ void shared_mutex::async_try_acquire_shared(handler<maybe<held_lock>> done, call
 }
 
 result<void> shared_mutex::downgrade(const held_lock& lock, call_options wait) {
-  return recipes::block_on<void>(client_, downgrade_name, [&](handler<void> done) {
-    start_downgrade(client_, options_, lock, std::move(done), std::move(wait));
-  });
+  return recipes::bind_call(start_downgrade, client_, options_, lock).block<void>(downgrade_name, wait);
 }
 
 void shared_mutex::async_downgrade(const held_lock& lock, handler<void> done, call_options wait) {
-  start_downgrade(client_, options_, lock, recipes::on_handlers(client_, std::move(done)), std::move(wait));
+  recipes::bind_call(start_downgrade, client_, options_, lock).async(std::move(done), wait);
 }
 
 result<std::vector<lock_contender>> shared_mutex::contenders(call_options wait) {
-  return recipes::block_on<std::vector<lock_contender>>(
-      client_, "shared_mutex", [&](handler<std::vector<lock_contender>> done) {
-        read_readers_and_writers(client_, options_, std::move(done), std::move(wait));
-      });
+  return recipes::bind_call(read_readers_and_writers, client_, options_)
+      .block<std::vector<lock_contender>>("shared_mutex", wait);
 }
 
 void shared_mutex::async_contenders(handler<std::vector<lock_contender>> done, call_options wait) {
-  read_readers_and_writers(client_, options_, recipes::on_handlers(client_, std::move(done)), std::move(wait));
+  recipes::bind_call(read_readers_and_writers, client_, options_).async(std::move(done), wait);
 }
 
 namespace recipes {

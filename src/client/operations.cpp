@@ -214,130 +214,86 @@ operations::operations(std::shared_ptr<detail::client_core> core, executor* hand
     : handlers_(handlers), generation_(generation), core_(std::move(core)) {}
 
 result<created> operations::create(std::string path, std::string data, create_options options, call_options wait) {
-  return blocking<created>(*this, "create", [&](const auto& core, handler<created> done, delivery to) {
-    start_create(*core, std::move(path), std::move(data), std::move(options), std::move(done), std::move(to), wait);
-  });
+  return blocking<created>(*this, "create", start_create, wait, std::move(path), std::move(data), std::move(options));
 }
 
 void operations::async_create(std::string path, std::string data, create_options options, handler<created> done,
                               call_options wait) {
-  handled<created>(*this, "create", std::move(done), [&](const auto& core, handler<created> handle, delivery to) {
-    start_create(*core, std::move(path), std::move(data), std::move(options), std::move(handle), std::move(to), wait);
-  });
+  handled(*this, "create", std::move(done), start_create, wait, std::move(path), std::move(data), std::move(options));
 }
 
 result<node> operations::get(std::string path, read_options options, call_options wait) {
-  return blocking<node>(*this, "get", [&](const auto& core, handler<node> done, delivery to) {
-    start_get(*core, std::move(path), std::move(options), std::move(done), std::move(to), wait);
-  });
+  return blocking<node>(*this, "get", start_get, wait, std::move(path), std::move(options));
 }
 
 void operations::async_get(std::string path, handler<node> done, read_options options, call_options wait) {
-  handled<node>(*this, "get", std::move(done), [&](const auto& core, handler<node> handle, delivery to) {
-    start_get(*core, std::move(path), std::move(options), std::move(handle), std::move(to), wait);
-  });
+  handled(*this, "get", std::move(done), start_get, wait, std::move(path), std::move(options));
 }
 
 result<stat_t> operations::exists(std::string path, read_options options, call_options wait) {
-  return blocking<stat_t>(*this, "exists", [&](const auto& core, handler<stat_t> done, delivery to) {
-    start_exists(*core, std::move(path), std::move(options), std::move(done), std::move(to), wait);
-  });
+  return blocking<stat_t>(*this, "exists", start_exists, wait, std::move(path), std::move(options));
 }
 
 void operations::async_exists(std::string path, handler<stat_t> done, read_options options, call_options wait) {
-  handled<stat_t>(*this, "exists", std::move(done), [&](const auto& core, handler<stat_t> handle, delivery to) {
-    start_exists(*core, std::move(path), std::move(options), std::move(handle), std::move(to), wait);
-  });
+  handled(*this, "exists", std::move(done), start_exists, wait, std::move(path), std::move(options));
 }
 
 result<child_list> operations::children(std::string path, read_options options, call_options wait) {
-  return blocking<child_list>(*this, "children", [&](const auto& core, handler<child_list> done, delivery to) {
-    start_children(*core, std::move(path), std::move(options), std::move(done), std::move(to), wait);
-  });
+  return blocking<child_list>(*this, "children", start_children, wait, std::move(path), std::move(options));
 }
 
 void operations::async_children(std::string path, handler<child_list> done, read_options options, call_options wait) {
-  handled<child_list>(
-      *this, "children", std::move(done), [&](const auto& core, handler<child_list> handle, delivery to) {
-        start_children(*core, std::move(path), std::move(options), std::move(handle), std::move(to), wait);
-      });
+  handled(*this, "children", std::move(done), start_children, wait, std::move(path), std::move(options));
 }
 
 result<stat_t> operations::set(std::string path, std::string data, std::int32_t version, call_options wait) {
-  return blocking<stat_t>(*this, "set", [&](const auto& core, handler<stat_t> done, delivery to) {
-    start_set(*core, std::move(path), std::move(data), version, std::move(done), std::move(to), wait);
-  });
+  return blocking<stat_t>(*this, "set", start_set, wait, std::move(path), std::move(data), version);
 }
 
 void operations::async_set(std::string path, std::string data, std::int32_t version, handler<stat_t> done,
                            call_options wait) {
-  handled<stat_t>(*this, "set", std::move(done), [&](const auto& core, handler<stat_t> handle, delivery to) {
-    start_set(*core, std::move(path), std::move(data), version, std::move(handle), std::move(to), wait);
-  });
+  handled(*this, "set", std::move(done), start_set, wait, std::move(path), std::move(data), version);
 }
 
 result<void> operations::remove(std::string path, std::int32_t version, call_options wait) {
-  return blocking<void>(*this, "remove", [&](const auto& core, handler<void> done, delivery to) {
-    start_remove(*core, std::move(path), version, std::move(done), std::move(to), wait);
-  });
+  return blocking<void>(*this, "remove", start_remove, wait, std::move(path), version);
 }
 
 void operations::async_remove(std::string path, std::int32_t version, handler<void> done, call_options wait) {
-  handled<void>(*this, "remove", std::move(done), [&](const auto& core, handler<void> handle, delivery to) {
-    start_remove(*core, std::move(path), version, std::move(handle), std::move(to), wait);
-  });
+  handled(*this, "remove", std::move(done), start_remove, wait, std::move(path), version);
 }
 
 result<void> operations::sync(std::string path, call_options wait) {
-  return blocking<void>(*this, "sync", [&](const auto& core, handler<void> done, delivery to) {
-    start_sync(*core, std::move(path), std::move(done), std::move(to), wait);
-  });
+  return blocking<void>(*this, "sync", start_sync, wait, std::move(path));
 }
 
 void operations::async_sync(std::string path, handler<void> done, call_options wait) {
-  handled<void>(*this, "sync", std::move(done), [&](const auto& core, handler<void> handle, delivery to) {
-    start_sync(*core, std::move(path), std::move(handle), std::move(to), wait);
-  });
+  handled(*this, "sync", std::move(done), start_sync, wait, std::move(path));
 }
 
 result<node_acl> operations::get_acl(std::string path, call_options wait) {
-  return blocking<node_acl>(*this, "get_acl", [&](const auto& core, handler<node_acl> done, delivery to) {
-    start_get_acl(*core, std::move(path), std::move(done), std::move(to), wait);
-  });
+  return blocking<node_acl>(*this, "get_acl", start_get_acl, wait, std::move(path));
 }
 
 void operations::async_get_acl(std::string path, handler<node_acl> done, call_options wait) {
-  handled<node_acl>(*this, "get_acl", std::move(done), [&](const auto& core, handler<node_acl> handle, delivery to) {
-    start_get_acl(*core, std::move(path), std::move(handle), std::move(to), wait);
-  });
+  handled(*this, "get_acl", std::move(done), start_get_acl, wait, std::move(path));
 }
 
 result<void> operations::set_acl(std::string path, acl_list acl, std::int32_t version, call_options wait) {
-  return blocking<void>(*this, "set_acl", [&](const auto& core, handler<void> done, delivery to) {
-    start_set_acl(*core, std::move(path), std::move(acl), version, std::move(done), std::move(to), wait);
-  });
+  return blocking<void>(*this, "set_acl", start_set_acl, wait, std::move(path), std::move(acl), version);
 }
 
 void operations::async_set_acl(std::string path, acl_list acl, std::int32_t version, handler<void> done,
                                call_options wait) {
-  handled<void>(*this, "set_acl", std::move(done), [&](const auto& core, handler<void> handle, delivery to) {
-    start_set_acl(*core, std::move(path), std::move(acl), version, std::move(handle), std::move(to), wait);
-  });
+  handled(*this, "set_acl", std::move(done), start_set_acl, wait, std::move(path), std::move(acl), version);
 }
 
 result<std::vector<transaction_result>> operations::commit(transaction writes, call_options wait) {
-  return blocking<std::vector<transaction_result>>(
-      *this, "commit", [&](const auto& core, handler<std::vector<transaction_result>> done, delivery to) {
-        start_commit(*core, std::move(writes), std::move(done), std::move(to), wait);
-      });
+  return blocking<std::vector<transaction_result>>(*this, "commit", start_commit, wait, std::move(writes));
 }
 
 void operations::async_commit(transaction writes, handler<std::vector<transaction_result>> done, call_options wait) {
-  handled<std::vector<transaction_result>>(
-      *this, "commit", std::move(done),
-      [&](const auto& core, handler<std::vector<transaction_result>> handle, delivery to) {
-        start_commit(*core, std::move(writes), std::move(handle), std::move(to), wait);
-      });
+  handled(*this, "commit", std::move(done), start_commit, wait, std::move(writes));
 }
 
 result<void> operations::add_auth(std::string scheme, std::string credentials, call_options wait) {
@@ -396,16 +352,12 @@ void detail::async_get_nullable(const operations& client, std::string path, hand
 
 void detail::async_create_nullable(const operations& client, std::string path, std::optional<std::string> data,
                                    create_options options, handler<created> done) {
-  handled<created>(client, "create", std::move(done), [&](const auto& core, handler<created> then, delivery to) {
-    start_create(*core, std::move(path), std::move(data), std::move(options), std::move(then), std::move(to), {});
-  });
+  handled(client, "create", std::move(done), start_create, {}, std::move(path), std::move(data), std::move(options));
 }
 
 void detail::async_set_nullable(const operations& client, std::string path, std::optional<std::string> data,
                                 std::int32_t version, handler<stat_t> done) {
-  handled<stat_t>(client, "set", std::move(done), [&](const auto& core, handler<stat_t> then, delivery to) {
-    start_set(*core, std::move(path), std::move(data), version, std::move(then), std::move(to), {});
-  });
+  handled(client, "set", std::move(done), start_set, {}, std::move(path), std::move(data), version);
 }
 
 }  // namespace zkr

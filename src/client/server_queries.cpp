@@ -57,45 +57,27 @@ void start_count_below(client_core& core, std::string path, handler<std::int32_t
 
 // NOLINTBEGIN(readability-make-member-function-const): what they change is behind the handle.
 result<std::vector<identity>> operations::who_am_i(call_options wait) {
-  return blocking<std::vector<identity>>(*this, "who_am_i",
-                                         [&](const auto& core, handler<std::vector<identity>> done, delivery to) {
-                                           start_who_am_i(*core, std::move(done), std::move(to), wait);
-                                         });
+  return blocking<std::vector<identity>>(*this, "who_am_i", start_who_am_i, wait);
 }
 
 void operations::async_who_am_i(handler<std::vector<identity>> done, call_options wait) {
-  handled<std::vector<identity>>(*this, "who_am_i", std::move(done),
-                                 [&](const auto& core, handler<std::vector<identity>> handle, delivery to) {
-                                   start_who_am_i(*core, std::move(handle), std::move(to), wait);
-                                 });
+  handled(*this, "who_am_i", std::move(done), start_who_am_i, wait);
 }
 
 result<std::vector<std::string>> operations::ephemerals(std::string prefix, call_options wait) {
-  return blocking<std::vector<std::string>>(
-      *this, "ephemerals", [&](const auto& core, handler<std::vector<std::string>> done, delivery to) {
-        start_ephemerals(*core, std::move(prefix), std::move(done), std::move(to), wait);
-      });
+  return blocking<std::vector<std::string>>(*this, "ephemerals", start_ephemerals, wait, std::move(prefix));
 }
 
 void operations::async_ephemerals(std::string prefix, handler<std::vector<std::string>> done, call_options wait) {
-  handled<std::vector<std::string>>(*this, "ephemerals", std::move(done),
-                                    [&](const auto& core, handler<std::vector<std::string>> handle, delivery to) {
-                                      start_ephemerals(*core, std::move(prefix), std::move(handle), std::move(to),
-                                                       wait);
-                                    });
+  handled(*this, "ephemerals", std::move(done), start_ephemerals, wait, std::move(prefix));
 }
 
 result<std::int32_t> operations::count_below(std::string path, call_options wait) {
-  return blocking<std::int32_t>(*this, "count_below", [&](const auto& core, handler<std::int32_t> done, delivery to) {
-    start_count_below(*core, std::move(path), std::move(done), std::move(to), wait);
-  });
+  return blocking<std::int32_t>(*this, "count_below", start_count_below, wait, std::move(path));
 }
 
 void operations::async_count_below(std::string path, handler<std::int32_t> done, call_options wait) {
-  handled<std::int32_t>(*this, "count_below", std::move(done),
-                        [&](const auto& core, handler<std::int32_t> handle, delivery to) {
-                          start_count_below(*core, std::move(path), std::move(handle), std::move(to), wait);
-                        });
+  handled(*this, "count_below", std::move(done), start_count_below, wait, std::move(path));
 }
 // NOLINTEND(readability-make-member-function-const)
 

@@ -1,33 +1,12 @@
 #include "recipes/common/queue/locking.hpp"
 
-#include "recipes/common/campaign.hpp"
 #include "recipes/common/converted.hpp"
-#include "recipes/common/per_client.hpp"
 #include "recipes/common/queue/reservation_name.hpp"
 #include "recipes/common/queue/sharing.hpp"
 #include "recipes/common/queue/survey.hpp"
 #include "zkrecipes/path.hpp"
-#include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr::recipes {
-namespace {
-
-using maybe_lock = maybe<held_lock>;
-
-/// @tparam Lock  held_lock, or maybe_lock if the result may be that the lock is taken.
-template <typename Lock, typename Done>
-void begin(const operations& client, queue_settings at, queue_patience patience, Done done, call_options wait) {
-  if (auto refusal = why_no_contender(client, at)) return done(*std::move(refusal));
-  at.patience = patience;
-  at.local = per_client<local_queues>(client);
-  if (patience == queue_patience::once && !wait.timeout) wait.timeout = default_timeout;
-  const auto make = at.make;
-  auto contends = make != nullptr ? make(std::move(at)) : std::make_unique<queue_machine>(std::move(at));
-  run_machine(client, std::move(contends), std::move(done), std::move(wait),
-              [](verdict end) { return end.held.valid() ? Lock(held_lock(std::move(end.held))) : Lock(); });
-}
-
-}  // namespace
 
 std::optional<error> why_no_contender(const operations& client, const queue_settings& at) {
   if (auto valid = check_path(at.path); !valid) return std::move(valid).error();
@@ -42,14 +21,9 @@ std::optional<error> why_no_contender(const operations& client, const queue_sett
   return std::nullopt;
 }
 
-void start_acquisition(const operations& client, queue_settings at, queue_patience patience, handler<maybe_lock> done,
-                       call_options wait) {
-  begin<maybe_lock>(client, std::move(at), patience, std::move(done), std::move(wait));
-}
-
 result<held_lock> acquire(const operations& client, queue_settings at, call_options wait) {
   return block_on<held_lock>(client, at.recipe, [&](handler<held_lock> done) {
-    begin<held_lock>(client, std::move(at), queue_patience::wait, std::move(done), std::move(wait));
+    start_acquisition<held_lock>(client, std::move(at), queue_patience::wait, std::move(done), std::move(wait));
   });
 }
 
@@ -58,17 +32,18 @@ void async_acquire(const operations& client, queue_settings at, handler<held_loc
   auto deliver = [client = client, done = std::move(done)](result<held_lock> outcome) mutable {
     run_handler(client, [done = std::move(done), outcome = std::move(outcome)]() mutable { done(std::move(outcome)); });
   };
-  begin<held_lock>(client, std::move(at), queue_patience::wait, std::move(deliver), std::move(wait));
+  start_acquisition<held_lock>(client, std::move(at), queue_patience::wait, std::move(deliver), std::move(wait));
 }
 
-result<maybe_lock> try_acquire(const operations& client, queue_settings at, call_options wait) {
-  return block_on<maybe_lock>(client, at.recipe, [&](handler<maybe_lock> done) {
+result<maybe<held_lock>> try_acquire(const operations& client, queue_settings at, call_options wait) {
+  return block_on<maybe<held_lock>>(client, at.recipe, [&](handler<maybe<held_lock>> done) {
     start_acquisition(client, std::move(at), queue_patience::once, std::move(done), std::move(wait));
   });
 }
 
-void async_try_acquire(const operations& client, queue_settings at, handler<maybe_lock> done, call_options wait) {
-  start_acquisition(client, std::move(at), queue_patience::once, on_handlers(client, std::move(done)), std::move(wait));
+void async_try_acquire(const operations& client, queue_settings at, handler<maybe<held_lock>> done, call_options wait) {
+  done = on_handlers(client, std::move(done));
+  start_acquisition(client, std::move(at), queue_patience::once, std::move(done), std::move(wait));
 }
 
 void start_contenders(const operations& client, const queue_settings& at, handler<std::vector<lock_contender>> done,

@@ -3,8 +3,11 @@
 #include <optional>
 #include <vector>
 
+#include "recipes/common/campaign.hpp"
+#include "recipes/common/per_client.hpp"
 #include "recipes/common/queue/queue_machine.hpp"
 #include "zkrecipes/recipes/held_lock.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
 
 // The calls that all locks with a contender queue share. The settings describe the queue and the contender.
 namespace zkr::recipes {
@@ -21,9 +24,21 @@ template <typename Held>
 /// Returns the error for invalid settings or a closed client.
 [[nodiscard]] std::optional<error> why_no_contender(const operations& client, const queue_settings& at);
 
-/// `done` runs on the client's inner strand, or inside this call.
-void start_acquisition(const operations& client, queue_settings at, queue_patience patience,
-                       handler<maybe<held_lock>> done, call_options wait);
+/// Creates the machine of one contender, and runs it. `done` runs on the client's inner strand, or inside this call.
+///
+/// @tparam Lock It may be held_lock if the caller waits. A caller that only tries needs the default, which can be empty.
+template <typename Lock = maybe<held_lock>, typename Done>
+void start_acquisition(const operations& client, queue_settings at, queue_patience patience, Done done,
+                       call_options wait) {
+  if (auto refusal = why_no_contender(client, at)) return done(*std::move(refusal));
+  at.patience = patience;
+  at.local = per_client<local_queues>(client);
+  if (patience == queue_patience::once && !wait.timeout) wait.timeout = default_timeout;
+  const auto make = at.make;
+  auto contends = make != nullptr ? make(std::move(at)) : std::make_unique<queue_machine>(std::move(at));
+  run_machine(client, std::move(contends), std::move(done), std::move(wait),
+              [](verdict end) { return end.held.valid() ? Lock(held_lock(std::move(end.held))) : Lock(); });
+}
 
 /// Waits as long as `wait` allows, even if the settings describe a try-lock.
 result<held_lock> acquire(const operations& client, queue_settings at, call_options wait);

@@ -77,4 +77,22 @@ void handled(const operations& self, std::string_view what, handler<T> done, Sta
                  .blocking = step});
 }
 
+/// The blocking form of a function that is called as `start(core, args..., handler, delivery, wait)`.
+template <typename T, typename Start, typename... Args>
+result<T> blocking(const operations& self, std::string_view what, Start start, const call_options& wait,
+                   Args&&... args) {
+  return blocking<T>(self, what, [&](const auto& core, handler<T> done, delivery to) {
+    start(*core, std::forward<Args>(args)..., std::move(done), std::move(to), wait);
+  });
+}
+
+/// The asynchronous form of such a function.
+template <typename T, typename Start, typename... Args>
+void handled(const operations& self, std::string_view what, handler<T> done, Start start, const call_options& wait,
+             Args&&... args) {
+  handled<T>(self, what, std::move(done), [&](const auto& core, handler<T> then, delivery to) {
+    start(*core, std::forward<Args>(args)..., std::move(then), std::move(to), wait);
+  });
+}
+
 }  // namespace zkr::detail

@@ -1,8 +1,7 @@
 target_sources(
   zkrecipes
   PRIVATE
-    barrier.cpp
-    barrier_change_machine.cpp)
+    barrier.cpp)
 
 zkr_public_headers(
   zkrecipes

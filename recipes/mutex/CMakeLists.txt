@@ -4,11 +4,9 @@ target_sources(
     cohort.cpp
     lockable_mutex.cpp
     mutex.cpp
-    release_machine.cpp
     reservation.cpp
     reserve_machine.cpp
-    revocation.cpp
-    step_machine.cpp)
+    revocation.cpp)
 
 zkr_public_headers(
   zkrecipes

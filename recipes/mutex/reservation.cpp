@@ -1,17 +1,185 @@
 #include "recipes/mutex/reservation.hpp"
 
+#include <sstream>
+#include <string>
+#include <vector>
+
+#include "recipes/common/bound_call.hpp"
 #include "recipes/common/campaign.hpp"
 #include "recipes/common/queue/locking.hpp"
+#include "recipes/common/queue/queue_machine.hpp"
+#include "recipes/common/queue/reservation_name.hpp"
 #include "recipes/mutex/mutex_queue.hpp"
-#include "recipes/mutex/release_machine.hpp"
 #include "recipes/mutex/reserve_machine.hpp"
-#include "recipes/mutex/step_machine.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/conditions.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
+#include "zkrecipes/recipes/settled_machine.hpp"
 
 namespace zkr {
 namespace recipes {
 namespace {
+
+/// A *step*: the contender of an ordinary mutex whose parent is a reservation. The server does not delete a znode that has
+/// a child, so the reservation lasts at least as long as the step's lease. See PROTOCOL.md.
+class step_machine final : public queue_machine {
+ public:
+  /// @param queue The settings of the lock's queue.
+  step_machine(queue_settings queue, std::string reservation_id);
+
+ private:
+  void begin() override;
+  void on_created(settled<created> made) override;
+  void on_turn() override;
+  void on_reconnected() override;
+  void withdraw() override;
+
+  void on_lock_listed(settled<child_list> children);
+  void on_touched(settled<committed> touched);
+
+  const std::string reservation_id_;
+  std::int64_t token_ = 0;
+};
+
+constexpr std::string_view touching_state = "touching";
+
+queue_settings queue_of_steps(queue_settings queue) {
+  queue.creates_parents = false;  // That would revive a reservation whose successor holds the lock.
+  return queue;
+}
+
+step_machine::step_machine(queue_settings queue, std::string reservation_id)
+    : queue_machine(queue_of_steps(std::move(queue))), reservation_id_(std::move(reservation_id)) {}
+
+/// Another process may have made the reservation a moment ago, which a lagging server shows only after a write barrier.
+void step_machine::begin() {
+  enter("finding");
+  fence_off();
+  ask_behind(list_children{path()}, &step_machine::on_lock_listed);
+}
+
+void step_machine::on_lock_listed(settled<child_list> children) {
+  if (!children && !children.is(errc::no_node)) return fail(children.error());
+  const auto queue = children ? sort_queue(children->names, settings().markers).ordered : std::vector<contender>();
+  const auto first = queue.empty() ? std::nullopt : reservation_name::parse(queue.front().name);
+  if (!first || first->key != reservation_key(reservation_id_)) return fail(not_reserved(path(), reservation_id_));
+  token_ = first->token;
+  move_to(join_path(path(), queue.front().name));
+  queue_machine::begin();
+}
+
+void step_machine::on_created(settled<created> made) {
+  made.is(errc::no_node) ? begin() : queue_machine::on_created(made);
+}
+
+/// The write makes a deletion in flight fail, which could otherwise delete the reservation after this step.
+void step_machine::on_turn() {
+  ZKRECIPES_EXPECT(own_.has_value());
+  enter(touching_state);
+  transaction writes;
+  writes.check(own_->path).set(settings().path, reservation_id_);
+  send_write(commit{std::move(writes)}, late_copy::accepted("It restarts the reservation's idle time."),
+             &step_machine::on_touched);
+}
+
+void step_machine::on_touched(settled<committed> touched) {
+  if (!touched) return touched.is(errc::no_node) ? rejoin() : leave_with(touched.error());
+  send_write(
+      commit{mark_of_running_step(settings().path, settings().acl)},
+      late_copy::accepted("It restarts the reservation's idle time."), [] {}, {}, lasting::session);
+  ask_for_grant({.path = own_->path, .fencing_token = token_, .check_path = own_->path});
+}
+
+void step_machine::on_reconnected() { is_in(touching_state) ? list() : queue_machine::on_reconnected(); }
+
+/// The idle time starts at the end of the step.
+void step_machine::withdraw() {
+  if (own_) give_back(std::move(own_->path), {settings().path, reservation_id_});
+  own_.reset();
+}
+
+/// Waits until a reservation has no steps, and deletes it. See PROTOCOL.md.
+class release_machine final : public settled_machine {
+ public:
+  release_machine(std::string lock, std::string reservation_id);
+
+ private:
+  void begin() override;
+  void on_lock_listed(settled<child_list> children);
+  /// Fails the call. The error differs if one of these pads belongs to a waiting call of `reserve` with our ID.
+  void look_for_waiter(std::vector<std::string> pads);
+  void list_steps();
+  void on_steps(settled<child_list> steps);
+  void on_removed(settled<reply_value> removed);
+
+  const std::string reservation_id_;
+  std::string reservation_;  // Its path, once it is known.
+  int unanswered_deletions_ = 0;
+};
+
+release_machine::release_machine(std::string lock, std::string reservation_id)
+    : settled_machine("mutex", std::move(lock)), reservation_id_(std::move(reservation_id)) {}
+
+/// A call keeps to the reservation that it has found, so that it never deletes a later one with the same ID.
+void release_machine::begin() {
+  enter(reservation_.empty() ? "finding" : "waiting");
+  fence_off();
+  if (reservation_.empty()) return ask_behind(list_children{path()}, &release_machine::on_lock_listed);
+  ask_behind(list_children{reservation_, true}, &release_machine::on_steps, &release_machine::list_steps);
+}
+
+void release_machine::on_lock_listed(settled<child_list> children) {
+  if (!children) return fail(children.is(errc::no_node) ? not_reserved(path(), reservation_id_) : children.error());
+  const auto key = reservation_key(reservation_id_);
+  std::vector<std::string> pads;
+  for (const auto& name : children->names) {
+    if (is_pad(name) && name.find(pad_label(1)) != std::string::npos) pads.push_back(name);
+    const auto found = reservation_name::parse(name);
+    if (!found || found->key != key) continue;
+    reservation_ = join_path(path(), name);
+    return list_steps();
+  }
+  look_for_waiter(std::move(pads));
+}
+
+void release_machine::look_for_waiter(std::vector<std::string> pads) {
+  if (pads.empty()) return fail(not_reserved(path(), reservation_id_));
+  auto pad = join_path(path(), pads.back());
+  pads.pop_back();
+  ask(read_node{std::move(pad)}, [this, pads = std::move(pads)](settled<node> found) {
+    if (found.is(errc::no_node)) return begin();  // It may have become our reservation.
+    if (!found || found->data != reservation_id_) return look_for_waiter(pads);
+    std::ostringstream text;
+    text << "a call of reserve for \"" << reservation_id_ << "\" is still waiting, and will take the lock; stop the "
+         << "process with session 0x" << std::hex << found->stat.ephemeral_owner << ", and release again";
+    fail(own_error(errc::invalid_state, text.str()));
+  });
+}
+
+void release_machine::list_steps() {
+  enter("waiting");
+  ask(list_children{reservation_, true}, &release_machine::on_steps, &release_machine::list_steps);
+}
+
+/// The deletion checks the version, so a delayed copy fails once the owner has used the reservation again.
+void release_machine::on_steps(settled<child_list> steps) {
+  if (steps.is(errc::no_node))
+    return unanswered_deletions_ > 0 ? succeed() : fail(not_reserved(path(), reservation_id_));
+  if (!steps) return fail(steps.error());
+  if (!steps->names.empty()) return;
+  enter("removing");
+  ++unanswered_deletions_;
+  may_have_written();
+  send_write(remove_at(reservation_, steps->stat.version), late_copy::use_new_name(reservation_),
+             &release_machine::on_removed, &release_machine::begin);
+}
+
+void release_machine::on_removed(settled<reply_value> removed) {
+  --unanswered_deletions_;
+  if (removed) return succeed();
+  if (removed.is(errc::no_node) || removed.is(errc::not_empty) || removed.is(errc::bad_version)) return list_steps();
+  fail(removed.error());
+}
 
 /// A reservation leaves no release mark, and its data is its ID.
 queue_settings queue_without_marks(const mutex_options& at, queue_patience patience) {
@@ -104,16 +272,16 @@ void mutex::async_reserve(std::string id, duration idle_limit, handler<std::int6
 }
 
 result<maybe<std::int64_t>> mutex::try_reserve(std::string id, duration idle_limit, call_options wait) {
-  return recipes::block_on<maybe<std::int64_t>>(client_, "mutex", [&](handler<maybe<std::int64_t>> done) {
-    recipes::start_reserve(client_, options_, std::move(id), idle_limit, recipes::queue_patience::once, std::move(done),
-                           std::move(wait));
-  });
+  return recipes::bind_call(recipes::start_reserve, client_, options_, std::move(id), idle_limit,
+                            recipes::queue_patience::once)
+      .block<maybe<std::int64_t>>("mutex", wait);
 }
 
 void mutex::async_try_reserve(std::string id, duration idle_limit, handler<maybe<std::int64_t>> done,
                               call_options wait) {
-  recipes::start_reserve(client_, options_, std::move(id), idle_limit, recipes::queue_patience::once,
-                         recipes::on_handlers(client_, std::move(done)), std::move(wait));
+  recipes::bind_call(recipes::start_reserve, client_, options_, std::move(id), idle_limit,
+                     recipes::queue_patience::once)
+      .async(std::move(done), wait);
 }
 
 result<held_lock> mutex::acquire_reserved(std::string id, call_options wait) {
@@ -129,14 +297,12 @@ void mutex::async_acquire_reserved(std::string id, handler<held_lock> done, call
 }
 
 result<void> mutex::release_reserved(std::string id, call_options wait) {
-  return recipes::block_on<void>(client_, "mutex", [&](handler<void> done) {
-    recipes::start_reservation_release(client_, options_, std::move(id), std::move(done), std::move(wait));
-  });
+  return recipes::bind_call(recipes::start_reservation_release, client_, options_, std::move(id))
+      .block<void>("mutex", wait);
 }
 
 void mutex::async_release_reserved(std::string id, handler<void> done, call_options wait) {
-  recipes::start_reservation_release(client_, options_, std::move(id), recipes::on_handlers(client_, std::move(done)),
-                                     std::move(wait));
+  recipes::bind_call(recipes::start_reservation_release, client_, options_, std::move(id)).async(std::move(done), wait);
 }
 
 }  // namespace zkr

@@ -9,7 +9,6 @@ target_sources(
     partition_admin.cpp
     partition_group.cpp
     partition_map.cpp
-    partition_threads.cpp
     planner.cpp
     planner_machine.cpp)
 

@@ -1,7 +1,6 @@
 target_sources(
   zkrecipes
   PRIVATE
-    cron_fields.cpp
     firings.cpp
     host_zone.cpp
     job_actions.cpp

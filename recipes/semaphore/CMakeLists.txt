@@ -1,4 +1,4 @@
-target_sources(zkrecipes_locks PRIVATE room.cpp semaphore.cpp semaphore_machine.cpp wake_up_machine.cpp)
+target_sources(zkrecipes_locks PRIVATE room.cpp semaphore.cpp semaphore_machine.cpp)
 
 zkr_public_headers(
   zkrecipes

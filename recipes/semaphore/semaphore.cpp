@@ -2,19 +2,90 @@
 
 #include <algorithm>
 #include <limits>
+#include <string>
+#include <utility>
+#include <vector>
 
+#include "recipes/common/bound_call.hpp"
 #include "recipes/common/campaign.hpp"
 #include "recipes/common/converted.hpp"
 #include "recipes/common/per_client.hpp"
 #include "recipes/common/queue/acquisitions.hpp"
+#include "recipes/common/queue/lock_markers.hpp"
 #include "recipes/common/queue/locking.hpp"
+#include "recipes/common/queue/queue_listing.hpp"
 #include "recipes/common/queue/survey.hpp"
 #include "recipes/semaphore/layout.hpp"
 #include "recipes/semaphore/room.hpp"
 #include "recipes/semaphore/semaphore_machine.hpp"
-#include "recipes/semaphore/wake_up_machine.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
+#include "zkrecipes/recipes/settled_machine.hpp"
+
+namespace zkr::recipes {
+namespace {
+
+/// Wakes the waiters of a semaphore for which there is room, by rewriting the lock znodes that they watch.
+///
+/// It only saves time, so it ends at any problem. It is a machine of its own because the contender that starts it may
+/// release its permits at once. PROTOCOL.md describes the steps.
+class wake_up_machine final : public settled_machine {
+ public:
+  /// @param path  The semaphore's znode.
+  explicit wake_up_machine(std::string path) : settled_machine("semaphore", std::move(path)) {}
+
+ private:
+  void begin() override;
+  void on_session_over() override { succeed(); }
+
+  void on_leases(settled<child_list> leases);
+  void rewrite(const contender& watched);
+  void on_rewritten(bool is_written);
+
+  std::vector<contender> queue_;  // After on_leases(), only the znodes that are still to be rewritten.
+  std::size_t rewrites_in_flight_ = 0;
+};
+
+void wake_up_machine::begin() {
+  enter("finding_waiters");
+  ask(list_children{semaphore_layout::locks_of(path())}, [this](settled<child_list> locks) {
+    if (locks) queue_ = sort_queue(locks->names, {std::string(mutex_marker)}).ordered;
+  });
+  ask_behind(list_children{semaphore_layout::leases_of(path())}, &wake_up_machine::on_leases);
+}
+
+void wake_up_machine::on_leases(settled<child_list> leases) {
+  const auto fitting = leases ? semaphore_room::count_fitting(queue_, leases->names) : 0;
+  if (fitting < semaphore_room::least_for_wake_up) return succeed();
+  queue_.resize(fitting - 2);  // A waiter watches the second znode before its own.
+  // The last znode goes first and alone. If it cannot be written, another wake-up has come this far, or the ACL forbids it.
+  go_on("waking");
+  rewrite(queue_.back());
+  queue_.pop_back();
+}
+
+/// Only version 0 is written, so a znode is rewritten at most once, and the write of another client is never undone.
+void wake_up_machine::rewrite(const contender& watched) {
+  ++rewrites_in_flight_;
+  const auto znode = join_path(semaphore_layout::locks_of(path()), watched.name);
+  ask(read_node{znode}, [this, znode](settled<node> seen) {
+    if (!seen || seen->stat.version != 0) return on_rewritten(false);
+    send_write(set_data{znode, seen->data, 0},
+               late_copy::accepted("It writes the data that the znode has, and only makes a waiter list the queue."),
+               [this](settled<stat_t> written) { on_rewritten(static_cast<bool>(written)); });
+  });
+}
+
+void wake_up_machine::on_rewritten(bool is_written) {
+  const auto others = std::exchange(queue_, {});
+  if (is_written) {
+    for (const auto& one : others) rewrite(one);
+  }
+  if (--rewrites_in_flight_ == 0) succeed();
+}
+
+}  // namespace
+}  // namespace zkr::recipes
 
 namespace zkr {
 namespace {
@@ -93,25 +164,21 @@ void semaphore::async_acquire(handler<permit> done, call_options wait, std::int3
 }
 
 result<maybe_permit> semaphore::try_acquire(call_options wait, std::int32_t count) {
-  return recipes::block_on<maybe_permit>(client_, semaphore_name, [&](handler<maybe_permit> done) {
-    start_permits(client_, options_, count, queue_patience::once, std::move(done), std::move(wait));
-  });
+  return recipes::bind_call(start_permits, client_, options_, count, queue_patience::once)
+      .block<maybe_permit>(semaphore_name, wait);
 }
 
 void semaphore::async_try_acquire(handler<maybe_permit> done, call_options wait, std::int32_t count) {
-  start_permits(client_, options_, count, queue_patience::once, recipes::on_handlers(client_, std::move(done)),
-                std::move(wait));
+  recipes::bind_call(start_permits, client_, options_, count, queue_patience::once).async(std::move(done), wait);
 }
 
 result<std::vector<lock_contender>> semaphore::contenders(call_options wait) {
-  return recipes::block_on<std::vector<lock_contender>>(
-      client_, semaphore_name, [&](handler<std::vector<lock_contender>> done) {
-        read_permit_contenders(client_, options_, std::move(done), std::move(wait));
-      });
+  return recipes::bind_call(read_permit_contenders, client_, options_)
+      .block<std::vector<lock_contender>>(semaphore_name, wait);
 }
 
 void semaphore::async_contenders(handler<std::vector<lock_contender>> done, call_options wait) {
-  read_permit_contenders(client_, options_, recipes::on_handlers(client_, std::move(done)), std::move(wait));
+  recipes::bind_call(read_permit_contenders, client_, options_).async(std::move(done), wait);
 }
 
 }  // namespace zkr

@@ -14,7 +14,6 @@ target_sources(
     queue_service.cpp
     quota.cpp
     recall_machine.cpp
-    shared_finish.cpp
     sweeper_machine.cpp
     task_machine.cpp
     work_queue.cpp

@@ -41,7 +41,6 @@ target_sources(
     common/identity.cpp
     common/library_variables.cpp
     common/module.cpp
-    process_title.cpp
     common/read_file.cpp
     common/runnable.cpp
     common/server_clock.cpp
@@ -67,12 +66,10 @@ target_sources(
     supervisor/reaper_process.cpp
     run/rival_check.cpp
     run/supervised_command.cpp
-    supervisor/supervising_child.cpp
     supervisor/supervisor.cpp
     supervisor/supervisor_messages.cpp
     supervisor/supervisor_process.cpp
     serve/admin_port.cpp
-    serve/fault_json.cpp
     serve/fault_port.cpp
     serve/server_command.cpp
     serve/server_request.cpp
@@ -92,7 +89,6 @@ target_sources(
     manual_command.cpp
     breaking/break_command.cpp
     breaking/break_runner.cpp
-    breaking/removal_check.cpp
     breaking/takeover.cpp
     breaking/tree_removal.cpp
     bulk/request_window.cpp
@@ -102,7 +98,6 @@ target_sources(
     common/progress.cpp
     inspect/certificate_expiry.cpp
     inspect/check_command.cpp
-    inspect/check_metrics.cpp
     inspect/diagnosis.cpp
     inspect/doctor_command.cpp
     inspect/doctor_contenders.cpp
@@ -118,7 +113,6 @@ target_sources(
     inspect/known_server.cpp
     inspect/member_table.cpp
     inspect/operator_commands.cpp
-    inspect/server_activity.cpp
     inspect/server_identity.cpp
     inspect/session_survey.cpp
     inspect/sessions_command.cpp
@@ -129,7 +123,6 @@ target_sources(
     serve/apache_files.cpp
     serve/ensemble_command.cpp
     serve/ensemble_start.cpp
-    serve/member_query.cpp
     serve/member_releases.cpp
     serve/reconfig_command.cpp)
 zkr_unity_group(zkr_cli servers)
@@ -151,7 +144,6 @@ target_sources(
     run/reservation_commands.cpp
     shard/checkpoint_files.cpp
     shard/shard_command.cpp
-    shard/shard_loop.cpp
     shard/supervisor_factory.cpp
     status/config_status.cpp
     status/member_status.cpp
@@ -164,7 +156,6 @@ target_sources(
     views/overview_command.cpp
     views/overview_metrics.cpp
     views/overview_text.cpp
-    views/partition_text.cpp
     views/partitions_command.cpp
     views/who_command.cpp)
 zkr_unity_group(zkr_cli recipes JOINS base)
@@ -177,26 +168,21 @@ target_sources(
     nodes/config_command.cpp
     nodes/config_file.cpp
     nodes/config_json.cpp
-    nodes/config_watch.cpp
     nodes/read_commands.cpp
-    nodes/tree_acl.cpp
     nodes/write_commands.cpp
     transfer/copy.cpp
     transfer/copy_commands.cpp
     transfer/copying.cpp
-    transfer/end_options.cpp
     transfer/export_command.cpp
     transfer/export_file.cpp
     transfer/guarded_removal.cpp
     transfer/helper_login.cpp
     transfer/import_command.cpp
-    transfer/import_file.cpp
     transfer/importer.cpp
     transfer/live_tree.cpp
     transfer/location.cpp
     transfer/mirror.cpp
     transfer/move.cpp
-    transfer/move_permissions.cpp
     transfer/node_source.cpp
     transfer/open_znodes.cpp
     transfer/recipe_merges.cpp
@@ -208,7 +194,6 @@ target_sources(
     trees/find.cpp
     trees/grep.cpp
     trees/node_line.cpp
-    trees/tree_changes.cpp
     trees/tree_commands.cpp
     trees/tree_listing.cpp
     trees/watch.cpp
@@ -216,8 +201,7 @@ target_sources(
     data/data_export.cpp
     data/data_request.cpp
     data/data_restore.cpp
-    data/data_command.cpp
-    data/data_text.cpp)
+    data/data_command.cpp)
 zkr_unity_group(zkr_cli znodes JOINS servers)
 
 # The parser's headers take half of the compile time of a command's file, so use a few large unity batches.

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cli/arguments.hpp"
@@ -17,12 +18,28 @@
 #include "cli/common/text.hpp"
 #include "cli/defaults_file.hpp"
 #include "cli/help.hpp"
-#include "cli/process_title.hpp"
 #include "cli/usage_error.hpp"
 #include "zkrecipes/version.hpp"
 
 namespace zkr::cli {
 namespace {
+
+// COMMAND's words count too, because they may run another zkr. A password can contain any character, so it ends only with
+// its word.
+/// Overwrites the credentials in the arguments of this process, which every user of the host can read with ps. Call it
+/// after copying the arguments, and before forking.
+void erase_credentials_from_title(int argc, char** argv) noexcept {
+  bool follows_option = false;
+  for (int i = 1; i < argc; ++i) {
+    const std::string_view word = argv[i];
+    std::size_t secret = follows_option ? 0 : word.size();
+    for (const std::string_view lead : {"auth=", "password=", "digest=", "digest:"}) {
+      if (const auto at = word.find(lead); at != std::string_view::npos) secret = std::min(secret, at + lead.size());
+    }
+    follows_option = word.starts_with("--") && (word.ends_with("-auth") || word.ends_with("-digest"));
+    std::fill(argv[i] + secret, argv[i] + word.size(), '*');
+  }
+}
 
 constexpr const char* footer =
     R"(Run `zkr SUBCOMMAND --help` for the options and examples of a command, and `zkr man SUBCOMMAND` for

@@ -1,5 +1,5 @@
 # The program that closes the session of a dead process; see docs/design/companion.md.
-add_executable(zkrecipes_companion close_session.cpp detach.cpp main.cpp prepare_tls.cpp)
+add_executable(zkrecipes_companion main.cpp prepare_tls.cpp)
 add_executable(zkrecipes::companion ALIAS zkrecipes_companion)
 set_target_properties(
   zkrecipes_companion

@@ -1,1 +1,1 @@
-target_sources(zkrecipes_kerberos PRIVATE component.cpp kerberos_login.cpp ticket_cache.cpp)
+target_sources(zkrecipes_kerberos PRIVATE component.cpp kerberos_login.cpp)

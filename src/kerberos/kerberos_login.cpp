@@ -6,12 +6,18 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 
 #include "core/ascii.hpp"
-#include "kerberos/ticket_cache.hpp"
+#include "core/per_process.hpp"
 
 // SASL GSSAPI (RFC 4752) as ZooKeeper's servers use it. The client establishes a security context with the server,
 // receives its offer of security layers, and chooses no layer.
@@ -20,6 +26,59 @@ namespace {
 
 using step = wire::sasl_step;
 using kind = wire::sasl_step::kind;
+
+/// An in-memory credential cache for the tickets obtained with one keytab and principal. All clients of a process share
+/// it, so that a reconnect does not need the KDC. It is thread-safe.
+class ticket_cache {
+ public:
+  /// Returns the current cache, or an empty one if the last was discarded. It may read Kerberos's configuration files.
+  [[nodiscard]] static std::shared_ptr<ticket_cache> of(const std::string& keytab, const std::string& principal);
+
+  explicit ticket_cache(std::string name);
+  ticket_cache(const ticket_cache&) = delete;
+  ticket_cache& operator=(const ticket_cache&) = delete;
+  /// Erases the tickets.
+  ~ticket_cache();
+
+  /// The name by which the Kerberos library knows the cache.
+  [[nodiscard]] const std::string& name() const noexcept { return name_; }
+  [[nodiscard]] bool has_tickets() const noexcept { return has_tickets_; }
+  void note_ticket() noexcept { has_tickets_ = true; }
+  /// Makes later authentications use a new cache. Those that are in progress keep this one.
+  void discard() noexcept { discarded_ = true; }
+
+ private:
+  const std::string name_;
+  krb5_context library_ = nullptr;
+  std::atomic<bool> has_tickets_ = false;
+  std::atomic<bool> discarded_ = false;
+};
+
+std::shared_ptr<ticket_cache> ticket_cache::of(const std::string& keytab, const std::string& principal) {
+  struct registry {
+    std::mutex mutex;
+    std::map<std::pair<std::string, std::string>, std::shared_ptr<ticket_cache>> current;  // guarded by mutex
+  };
+  static detail::per_process<registry> caches;
+  static std::atomic<std::uint64_t> made = 0;  // A forked child keeps counting, and so avoids its parent's names.
+  auto& all = caches.get();
+  const std::scoped_lock lock(all.mutex);
+  auto& cache = all.current[{keytab, principal}];
+  if (!cache || cache->discarded_) cache = std::make_shared<ticket_cache>("MEMORY:zkrecipes-" + std::to_string(++made));
+  return cache;
+}
+
+ticket_cache::ticket_cache(std::string name) : name_(std::move(name)) {
+  // If this fails, GSSAPI fails in the same way and reports the reason.
+  if (krb5_init_context(&library_) != 0) library_ = nullptr;
+}
+
+ticket_cache::~ticket_cache() {
+  if (library_ == nullptr) return;
+  krb5_ccache cache = nullptr;
+  if (krb5_cc_resolve(library_, name_.c_str(), &cache) == 0) krb5_cc_destroy(library_, cache);
+  krb5_free_context(library_);
+}
 
 gss_buffer_desc view(std::string_view text) { return {text.size(), const_cast<char*>(text.data())}; }
 

@@ -4,13 +4,11 @@ target_sources(
   PRIVATE
     acl_inheritance.cpp
     background_removal.cpp
-    commit_traces.cpp
     conditions.cpp
     contender_data.cpp
     contender_write.cpp
     idempotent_commit.cpp
     lock_break.cpp
-    marked_commit.cpp
     node_lease.cpp
     read_batcher.cpp
     read_budget.cpp

@@ -1,7 +1,6 @@
 target_sources(
   zkrecipes_server
   PRIVATE
-    acceptors.cpp
     listener.cpp
     option_mapping.cpp
     server.cpp
@@ -16,11 +15,9 @@ target_sources(
     faults/fault_board.cpp
     faults/fault_gate.cpp
     faults/fault_rules.cpp
-    faults/fault_subject.cpp
     requests/access.cpp
     requests/digest_md5.cpp
     requests/event_log.cpp
-    requests/lagging_member.cpp
     requests/member.cpp
     requests/planner.cpp
     requests/processor.cpp

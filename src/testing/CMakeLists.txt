@@ -3,15 +3,11 @@ target_sources(zkrecipes_testing PRIVATE $<TARGET_OBJECTS:zkr_ensembles>)
 target_sources(
   zkrecipes_testing
   PRIVATE
-    exploration/network/bulk_loads.cpp
     exploration/contender.cpp
     exploration/network/disturbances.cpp
-    exploration/meeting_faults.cpp
-    exploration/network/connection_faults.cpp
     exploration/network/follower_stalls.cpp
     exploration/network/lagging_crowd.cpp
     exploration/network/resumed_sessions.cpp
-    exploration/network/stall_schedule.cpp
     exploration/operator.cpp
     exploration/participant.cpp
     exploration/picture.cpp
@@ -20,24 +16,18 @@ target_sources(
     exploration/rare_schedule.cpp
     exploration/referee.cpp
     exploration/schedule.cpp
-    exploration/server_faults.cpp
     exploration/shrink.cpp
     exploration/stage.cpp
-    exploration/step_words.cpp
     exploration/timeline.cpp
     exploration/transitions.cpp
     exploration/work_player.cpp
-    exploration/worker.cpp
     sim_ensemble.cpp
     sim_held_write.cpp
     sim_leader.cpp
     sim_lone_server.cpp
     sim_member.cpp
-    sim_names.cpp
-    sim_narrow_link.cpp
     sim_network.cpp
     sim_process.cpp
-    sim_runtime.cpp
     sim_transport.cpp
     sim_wires.cpp
     simulation.cpp)

@@ -4,13 +4,11 @@ target_sources(
     addresses/background_resolver.cpp
     addresses/reachability.cpp
     addresses/server_search.cpp
-    chroot.cpp
     login.cpp
     native_session.cpp
     native_session_io.cpp
     native_transport.cpp
     option_check.cpp
-    owned_request.cpp
     protocol.cpp
     request_check.cpp
     resolver.cpp)

@@ -83,6 +83,34 @@ result<zhandle_t*> init_handle(c_handle& handle, const std::string& hosts, const
 
 }  // namespace
 
+struct owned_request::keeper {
+  std::forward_list<std::string>& texts;
+
+  void keep(std::string_view& text) const { text = texts.emplace_front(text); }
+  void keep(wire::buffer& bytes) const {
+    if (bytes) keep(*bytes);
+  }
+
+  void operator()(wire::auth_request& of) const {
+    keep(of.scheme);
+    keep(of.credentials);
+  }
+  void operator()(wire::multi_request& of) const {
+    for (auto& one : of.operations) std::visit(*this, one);
+  }
+  template <typename Request>
+  void operator()(Request& of) const {
+    if constexpr (requires { of.path; }) keep(of.path);
+    if constexpr (requires {
+                    of.data;
+                    of.path;
+                  })
+      keep(of.data);
+  }
+};
+
+owned_request::owned_request(const wire::request& of) : request_(of) { std::visit(keeper{texts_}, request_); }
+
 c_session::c_session(transport_options options, sink& reports_to, scheduler& clock, resolver names)
     : options_(std::move(options)),
       sink_(reports_to),

@@ -3,6 +3,7 @@
 #include <atomic>
 #include <condition_variable>
 #include <deque>
+#include <forward_list>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -11,13 +12,32 @@
 #include "core/spinning_mutex.hpp"
 #include "transport/addresses/background_resolver.hpp"
 #include "transport/c_library.hpp"
-#include "transport/owned_request.hpp"
 #include "transport/pending_calls.hpp"
 #include "transport/resolver.hpp"
 #include "transport/transport.hpp"
 #include "transport/zk_log.hpp"
+#include "wire/messages.hpp"
 
 namespace zkr::transport {
+
+/// A copy of a request that owns its strings, for sending later. It supports only the requests that check_request()
+/// accepts.
+class owned_request {
+ public:
+  explicit owned_request(const wire::request& of);
+  owned_request(owned_request&&) noexcept = default;
+  owned_request& operator=(owned_request&&) noexcept = default;
+  owned_request(const owned_request&) = delete;
+  owned_request& operator=(const owned_request&) = delete;
+
+  [[nodiscard]] const wire::request& get() const noexcept { return request_; }
+
+ private:
+  struct keeper;
+
+  wire::request request_;
+  std::forward_list<std::string> texts_;  // The elements keep their addresses when the list is moved.
+};
 
 /// A session event as the library gives it.
 struct session_notice {

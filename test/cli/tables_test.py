@@ -77,11 +77,11 @@ class tables(operators_test):
             "overview_text": [("overview",)],
             "who_command": [("who", "/e")],
             "history_text": [("history", "/job")],
-            "partition_text": [("partitions", "/g"), ("partitions", "/g", "--each")],
+            "partitions_command": [("partitions", "/g"), ("partitions", "/g", "--each")],
             "queue_command": [("queue", "status", "/q", "--dead")],
             "member_table": [("status", hosts), ("ensemble", "status", "--dir", self.folder)],
             "sessions_command": [("sessions", hosts)],
-            "server_activity": [("top", hosts, "--count", "1", "--interval", "50ms")],
+            "top_command": [("top", hosts, "--count", "1", "--interval", "50ms")],
             "data_command": [("data", "check", data.parent)],
         }
 

@@ -1,14 +1,15 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "recipes/common/queue/once_reports.hpp"
 #include "recipes/common/queue/queue_listing.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 
@@ -16,6 +17,22 @@
 // the square of their number. These *local* contenders therefore share their listings, and what they know of the
 // queue's end. queue_machine::shares_listings() decides when.
 namespace zkr::recipes {
+
+/// Remembers what has been reported, so that a lasting condition is not reported at every acquisition.
+class once_reports {
+ public:
+  /// Returns true at the first call with a topic. To bound its memory, the object forgets all topics if there are many.
+  [[nodiscard]] bool is_news(std::string topic) {
+    constexpr std::size_t most_topics = 1024;
+    if (topics_.contains(topic)) return false;
+    if (topics_.size() == most_topics) topics_.clear();
+    topics_.insert(std::move(topic));
+    return true;
+  }
+
+ private:
+  std::set<std::string> topics_;
+};
 
 /// One listing of a queue, for all local contenders that need one while it is in flight.
 struct shared_listing {

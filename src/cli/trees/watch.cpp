@@ -2,19 +2,56 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <functional>
 #include <limits>
 #include <memory>
+#include <string>
 
 #include "cli/common/library_variables.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/run/command_loop.hpp"
-#include "cli/trees/tree_changes.hpp"
 #include "cli/trees/tree_commands.hpp"
+#include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/cached_tree.hpp"
 #include "zkrecipes/recipes/tree_cache.hpp"
 
 namespace zkr::cli {
 namespace {
+
+/// Is called with a znode's path, and its old and new state. A null state means that the znode does not exist.
+using change_report = std::function<void(const std::string&, const cached_node*, const cached_node*)>;
+
+/// Whether two states come from one write. Zxids alone are not enough, because they repeat if the servers lose their
+/// data.
+bool is_same_write(const node& was, const node& is) noexcept {
+  return was.stat.czxid == is.stat.czxid && was.stat.mzxid == is.stat.mzxid && was.stat.mtime == is.stat.mtime &&
+         was.data == is.data;
+}
+
+bool is_same(const node& was, const node& is) noexcept {
+  return is_same_write(was, is) && was.stat.aversion == is.stat.aversion;
+}
+
+/// Reports the differences between two snapshots of a subtree, parents first and siblings by name: znodes that were
+/// created, deleted or recreated, or whose ACL or data has changed.
+/// Snapshots share their unchanged subtrees, so comparing two pointers skips such a subtree.
+void compare(const std::string& path, const cached_node* was, const cached_node* is, const change_report& report) {
+  if (was == is) return;
+  if (was == nullptr || is == nullptr || !is_same(*was->node, *is->node)) report(path, was, is);
+  static const decltype(cached_node::children) none;
+  const auto& before = was == nullptr ? none : was->children;
+  const auto& now = is == nullptr ? none : is->children;
+  auto old_child = before.begin();
+  auto child = now.begin();
+  while (old_child != before.end() || child != now.end()) {
+    const int order = old_child == before.end() ? 1
+                      : child == now.end()      ? -1
+                                                : (*old_child)->name.compare((*child)->name);
+    const std::string next = join_path(path, order > 0 ? (*child)->name : (*old_child)->name);
+    compare(next, order <= 0 ? (old_child++)->get() : nullptr, order >= 0 ? (child++)->get() : nullptr, report);
+  }
+}
 
 /// An event that `zkr watch` reports for a znode.
 struct node_event {
@@ -144,11 +181,12 @@ int watch_loop::on_state(const tree_snapshot& now) {
   if (!has_begun_) {
     status = tell(asked_.path, nullptr, now.root ? now.root->node : nullptr);
   } else {
-    for_each_change(tree_, now, [&](const std::string& path, const cached_node* was, const cached_node* is) {
-      if (status == exit_status::ok) {
-        status = tell(path, was == nullptr ? nullptr : was->node.get(), is == nullptr ? nullptr : is->node);
-      }
-    });
+    compare(now.path, tree_.root.get(), now.root.get(),
+            [&](const std::string& path, const cached_node* was, const cached_node* is) {
+              if (status == exit_status::ok) {
+                status = tell(path, was == nullptr ? nullptr : was->node.get(), is == nullptr ? nullptr : is->node);
+              }
+            });
   }
   tree_ = now;
   return status;

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
@@ -13,18 +14,56 @@
 
 #include "server/requests/connection.hpp"
 #include "server/requests/event_log.hpp"
-#include "server/requests/lagging_member.hpp"
+#include "server/requests/member_view.hpp"
 #include "server/requests/planner.hpp"
 #include "server/requests/profile.hpp"
 #include "server/requests/session_tracker.hpp"
 #include "server/requests/watches.hpp"
 #include "server/state/database.hpp"
-#include "server/state/instant.hpp"
 #include "server/state/journal.hpp"
 #include "server/state/timing.hpp"
 #include "wire/codec.hpp"
+#include "zkrecipes/clock.hpp"
 
 namespace zkr::backend {
+
+/// One moment on both clocks. The server core reads no clock, so its caller passes the time in.
+struct instant {
+  time_point now;            ///< For session timeouts.
+  std::int64_t wall_ms = 0;  ///< Since 1970. For ctime, mtime and the age of TTL znodes.
+};
+
+/// Imitates a lagging server of an ensemble, for fault injection. It receives every transaction, but applies them
+/// only in `catch_up`.
+class lagging_member {
+ public:
+  /// Starts with a copy of the leader's state.
+  lagging_member(const database& leader, const profile& behavior);
+  lagging_member(const lagging_member&) = delete;
+  lagging_member& operator=(const lagging_member&) = delete;
+
+  void append(const transaction& what);
+  /// Applies all appended transactions. `changes_of(zxid)` returns the sink for each transaction's changes.
+  template <typename ChangesOf>
+  void catch_up(ChangesOf changes_of) {
+    for (; !missed_.empty(); missed_.pop_front()) {
+      const transaction what = decoded(missed_.front());
+      auto changes = changes_of(what.header.zxid);
+      state_.apply(what, changes);
+    }
+  }
+
+  [[nodiscard]] member_view& seen() noexcept { return seen_; }
+  [[nodiscard]] const watches& watched() const noexcept { return watched_; }
+
+ private:
+  [[nodiscard]] static transaction decoded(const std::string& payload);
+
+  database state_;
+  watches watched_;
+  member_view seen_{state_, watched_};
+  std::deque<std::string> missed_;  ///< Transactions in log encoding, because a decoded one does not own its data.
+};
 
 /// What keeps a session alive: its client's requests, or only calls of `processor::touch`.
 enum class session_touches { by_requests, by_caller };

@@ -1,16 +1,87 @@
 #pragma once
 
+#include <list>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
-#include "testing/exploration/network/bulk_loads.hpp"
-#include "testing/exploration/network/connection_faults.hpp"
 #include "testing/exploration/network/follower_stalls.hpp"
 #include "testing/exploration/participant.hpp"
 #include "testing/exploration/quota_keeper.hpp"
+#include "zkrecipes/recipes/tree_cache.hpp"
 
 namespace zkr::testing {
+
+class sim_names;
+
+/// Carries out the steps that hinder a reconnect. From then on, it checks that the participant stays in its ensemble, and that
+/// each reconnect takes a limited time and a limited number of connections.
+class connection_faults {
+ public:
+  /// If the schedule has such steps, all clients that are created later use host names.
+  connection_faults(const exploration_schedule& schedule, simulation& world, recorder& into);
+
+  [[nodiscard]] static bool handles(step_kind kind) noexcept {
+    return kind == step_kind::slow_handshakes || kind == step_kind::dns_outage || kind == step_kind::move_server;
+  }
+  /// Starts the step at index `place`, and returns whether it has an effect.
+  bool start(std::size_t place, participant& whom);
+  void finish(std::size_t place);
+  /// The stage calls this after every event.
+  void look();
+
+ private:
+  struct victim {
+    participant* whom;
+    bool is_judged = false;  ///< Whether it is reconnecting, and no fault excuses a delay.
+    duration since = {};
+    std::size_t connections = 0;  ///< How many it had opened at `since`.
+  };
+
+  void check(victim& one);
+
+  const exploration_schedule& schedule_;
+  simulation& world_;
+  recorder& into_;
+  sim_names* names_ = nullptr;
+  duration slowest_handshake_ = {};
+  std::map<std::size_t, victim> victims_;  ///< Keyed by step index.
+};
+
+/// Carries out step_kind::load: a participant moves a lot of data over the connection that also carries its lease. This class
+/// checks that each load ends in time.
+class bulk_loads {
+ public:
+  bulk_loads(const exploration_schedule& schedule, simulation& world, recorder& into);
+
+  /// Returns false if the znodes do not exist yet, or if the participant cannot act or has a load already.
+  bool start(const step& one, participant& whom);
+  /// The stage calls this after every event.
+  void look();
+  [[nodiscard]] bool is_busy() const noexcept { return !running_.empty(); }
+
+ private:
+  struct load {
+    participant* whom;
+    duration began;    ///< A reconnect resets this time.
+    duration allowed;  ///< For how long the load may run if nothing disturbs it.
+    std::shared_ptr<std::size_t> open_calls;
+    std::optional<tree_cache> cache = std::nullopt;
+    int passes = 1;  ///< After a reconnect, a cache finishes the reads that it has sent, and then starts again.
+  };
+
+  void draw_sizes();
+  void create_znodes();
+  [[nodiscard]] duration time_for(std::size_t bytes, std::size_t round_trips) const;
+
+  const exploration_schedule& schedule_;
+  simulation& world_;
+  recorder& into_;
+  std::vector<std::size_t> sizes_;
+  client writer_;
+  std::list<load> running_;
+};
 
 /// Carries out the rare events of a schedule, and tells the referee what they excuse and for how long.
 class rare_events {

@@ -7,6 +7,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
+GENERATED = [ROOT / "docs/tool/commands.md", ROOT / "docs/reference/options.md"]
 EXAMPLES = sorted((ROOT / "examples").rglob("*.?pp"))
 
 
@@ -16,6 +17,10 @@ def words_in(page: Path) -> int:
 
 
 class manual(unittest.TestCase):
+    def test_the_manual_is_short(self):
+        pages = [page for page in PAGES if page not in GENERATED and not page.is_relative_to(ROOT / "docs/design")]
+        self.assertLessEqual(sum(map(words_in, pages)), 45_000, "move facts elsewhere; see 'Rules for pages' in CONTRIBUTING.md")
+
     def test_the_changelog_is_short(self):
         self.assertLessEqual(words_in(ROOT / "CHANGELOG.md"), 6_500)
 

@@ -55,9 +55,9 @@ target_link_libraries(bench_bystanders PRIVATE zkrecipes)
 add_executable(bench_holders availability/holders.cpp)
 target_link_libraries(bench_holders PRIVATE zkrecipes fmt::fmt)
 
-# The candidates of bench/steering.
-add_executable(bench_steering availability/steering.cpp)
-target_link_libraries(bench_steering PRIVATE zkrecipes fmt::fmt)
+# The candidates of bench/handoff.
+add_executable(bench_handoff availability/handoff.cpp)
+target_link_libraries(bench_handoff PRIVATE zkrecipes fmt::fmt)
 
 # Everything that bench/all runs.
 get_property(programs DIRECTORY PROPERTY BUILDSYSTEM_TARGETS)

@@ -44,7 +44,7 @@ void change_reader_machine::read_anew() {
 void change_reader_machine::forget_listing() {
   enter("following");
   reading_ = 0;
-  removal_refused_ = removing_ = fenced_ = round_is_due_ = false;
+  removal_refused_ = removing_ = follows_barrier_ = round_is_due_ = false;
   listed_.clear();
   found_.clear();
   failure_.reset();
@@ -125,7 +125,7 @@ void change_reader_machine::on_checked(settled<stat_t> directory) {
       listed_.erase(name);
     }
   }
-  if (reading_ == 0) tell_news();
+  if (reading_ == 0) report_changes();
 }
 
 // ---- the directory --------------------------------------------------------------------------------------------------
@@ -137,10 +137,10 @@ void change_reader_machine::list() {
 }
 
 void change_reader_machine::on_listed(settled<child_list> all) {
-  const bool is_fenced = std::exchange(fenced_, false);
+  const bool follows_barrier = std::exchange(follows_barrier_, false);
   announced_ = {};
   if (all && last_ && all->stat.pzxid < last_->czxid) {
-    if (!is_fenced) return list_behind_fence();
+    if (!follows_barrier) return list_after_barrier();
     forget_lost_history(all->stat);
   }
   if (all) return take_names(*all);
@@ -149,9 +149,9 @@ void change_reader_machine::on_listed(settled<child_list> all) {
 }
 
 /// The directory is older than what was reported. Listing it again after a write barrier rules out a lagging server.
-void change_reader_machine::list_behind_fence() {
+void change_reader_machine::list_after_barrier() {
   forget_listing();
-  fenced_ = true;
+  follows_barrier_ = true;
   fence_off();
   ask_behind(list_children{path(), true}, &change_reader_machine::on_listed, &change_reader_machine::on_watch);
 }
@@ -184,7 +184,7 @@ void change_reader_machine::take_names(const child_list& all) {
   for (auto& one :
        unknown_.news(std::move(unknown), change_recipe, path(), "the znode's name is not that of a notification"))
     report(std::move(one));
-  if (reading_ == 0) tell_news();
+  if (reading_ == 0) report_changes();
 }
 
 /// Handles the exists reply for a directory that was missing.
@@ -222,7 +222,7 @@ void change_reader_machine::on_read(const std::string& name, settled<node> seen)
     listed_.erase(name);
     failure_ = seen.error();
   }
-  if (--reading_ == 0) failure_ ? read_again_later() : tell_news();
+  if (--reading_ == 0) failure_ ? read_again_later() : report_changes();
 }
 
 /// The other new notifications wait too, because the one whose read has failed may precede them.
@@ -232,9 +232,9 @@ void change_reader_machine::read_again_later() {
 }
 
 /// Reports the new notifications, once all in the last listing have been read.
-void change_reader_machine::tell_news() {
+void change_reader_machine::report_changes() {
   std::sort(found_.begin(), found_.end(), [](const found& a, const found& b) { return a.at.before(b.at); });
-  change_report news{.may_have_missed = missed_some()};
+  change_report news{.may_have_missed = may_have_missed_changes()};
   for (auto& one : found_) news.changes.push_back(std::move(one.what));
   if (!found_.empty()) last_ = found_.back().at;
   found_.clear();
@@ -246,7 +246,7 @@ void change_reader_machine::tell_news() {
 }
 
 /// Whether the number of children created since the last report differs from the number found. Updates `creations_`.
-bool change_reader_machine::missed_some() {
+bool change_reader_machine::may_have_missed_changes() {
   const auto listed_creations = twice_creations(listed_stat_);
   if (!creations_) {
     creations_ = listed_creations;

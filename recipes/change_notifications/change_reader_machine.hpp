@@ -84,12 +84,12 @@ class change_reader_machine final : public settled_machine {
   void read_if_new(const std::string& name, std::int32_t sequence);
   void forget_listing();
   void list();
-  void list_behind_fence();
+  void list_after_barrier();
   void forget_lost_history(const stat_t& directory);
   void take_names(const child_list& all);
-  void tell_news();
+  void report_changes();
   void read_again_later();
-  [[nodiscard]] bool missed_some();
+  [[nodiscard]] bool may_have_missed_changes();
   void remove_old();
   void refused(const error& why);
   void tell(change_report what);
@@ -103,7 +103,7 @@ class change_reader_machine final : public settled_machine {
   bool in_round_ = false;
   bool round_is_due_ = false;             // a watch has fired during this round
   bool removing_ = false;                 // a transaction is in flight
-  bool fenced_ = false;                   // the listing in flight follows a write barrier
+  bool follows_barrier_ = false;          // the listing in flight follows a write barrier
   std::size_t reading_ = 0;               // the number of reads in flight
   std::map<std::string, listed> listed_;  // the directory's notifications, as of the last listing
 

@@ -10,11 +10,11 @@ constexpr std::string_view who = "claim_election";
 
 }  // namespace
 
-claim_election_machine::claim_election_machine(claim_election_options options, claim_patience patience,
+claim_election_machine::claim_election_machine(claim_election_options options, campaign_mode if_blocked,
                                                std::shared_ptr<claim_register> claims)
     : settled_machine(who, options.path),
       options_(std::move(options)),
-      patience_(patience),
+      if_blocked_(if_blocked),
       claims_(std::move(claims)) {}
 
 claim_election_machine::~claim_election_machine() { drop_claim(); }
@@ -25,7 +25,7 @@ void claim_election_machine::look() {
   if (is_over()) return end();
   enter("looking");
   ask<read_operation>(read_node{options_.epoch_path}, &claim_election_machine::on_epoch);
-  ask_behind(read_node{path(), patience_ == claim_patience::wait}, &claim_election_machine::on_looked,
+  ask_behind(read_node{path(), if_blocked_ == campaign_mode::wait}, &claim_election_machine::on_looked,
              &claim_election_machine::look);
 }
 
@@ -44,13 +44,13 @@ void claim_election_machine::on_epoch(settled<reply_value> found) {
 void claim_election_machine::on_looked(settled<node> found) {
   if (is_over()) return end();
   if (found) return follow(*found);
-  if (found.is(errc::no_node)) return go_for_it();
+  if (found.is(errc::no_node)) return claim_if_ready();
   fail(found.error());
 }
 
 void claim_election_machine::follow(const node& other) {
   keep_warm(false);
-  if (patience_ == claim_patience::once)
+  if (if_blocked_ == campaign_mode::try_once)
     return succeed({.what = emit_other, .text = other.data, .number = other.stat.czxid});
   if (other.stat.ephemeral_owner == 0 && !std::exchange(reported_persistent_, true)) {
     report(own_error(errc::data_inconsistency,
@@ -63,7 +63,7 @@ void claim_election_machine::follow(const node& other) {
 // ---- claiming -------------------------------------------------------------------------------------------------------
 
 /// Claims the leadership, after a read has found no leader.
-void claim_election_machine::go_for_it() {
+void claim_election_machine::claim_if_ready() {
   if (epoch_error_) return fail(*epoch_error_);
   if (!epoch_) return prepare();
   if (epoch_->value) return make_claim();
@@ -158,7 +158,7 @@ void claim_election_machine::settle() {
     ask_behind(check_exists{guard_->path()},
                [this](settled<stat_t> found) { attempt_.lacks_guard = found.is(errc::no_node); });
   }
-  ask_behind(read_node{path(), patience_ == claim_patience::wait}, &claim_election_machine::on_settled,
+  ask_behind(read_node{path(), if_blocked_ == campaign_mode::wait}, &claim_election_machine::on_settled,
              &claim_election_machine::look);
 }
 
@@ -246,7 +246,7 @@ void claim_election_machine::on_resigned(settled<committed> results) {
     return examine();
   }
   if (results.is(errc::no_node) || results.is(errc::bad_version)) return examine();
-  rest(results.error());
+  back_off(results.error());
 }
 
 void claim_election_machine::examine() {
@@ -260,14 +260,14 @@ void claim_election_machine::examine() {
 }
 
 void claim_election_machine::on_examined(settled<stat_t> found) {
-  if (!found && !found.is(errc::no_node)) return rest(found.error());
+  if (!found && !found.is(errc::no_node)) return back_off(found.error());
   if (!found || found->czxid != claim_->czxid || found->ephemeral_owner != claim_->session_id) {
     if (was_granted() && !maybe_resigned_)
       blame(own_error(errc::ownership_lost, "another client had already deleted the znode"));
     discard_guard();
     return resigned();
   }
-  if (epoch_error_) return rest(*epoch_error_);
+  if (epoch_error_) return back_off(*epoch_error_);
   if (!epoch_) return repair();
   claim_->epoch_version = epoch_->stat.version;
   node_version_ = found->version;
@@ -284,10 +284,10 @@ void claim_election_machine::repair() {
 void claim_election_machine::on_repaired(settled<created> made) {
   if (made || made.is(errc::node_exists)) return examine();
   const auto why = made.is(errc::no_node) ? why_missing(parent_path(options_.epoch_path)) : made.error();
-  why ? rest(*why) : repair();
+  why ? back_off(*why) : repair();
 }
 
-void claim_election_machine::rest(const error& refusal) {
+void claim_election_machine::back_off(const error& refusal) {
   if (!std::exchange(reported_, true)) report(refusal);
   enter("pausing");
   after(pause, &claim_election_machine::examine);

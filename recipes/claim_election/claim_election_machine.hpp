@@ -13,18 +13,18 @@
 namespace zkr::recipes {
 
 /// Whether a campaign waits to become leader, or returns the current leader (`get_or_become_leader`).
-enum class claim_patience { wait, once };
+enum class campaign_mode { wait, try_once };
 
 /// One campaign for an ephemeral znode with a fixed name, and its epoch. The state table in PROTOCOL.md uses the names
 /// of this class's states and handlers.
 class claim_election_machine final : public settled_machine {
  public:
-  /// Emitted if a campaign with claim_patience::once finds a leader. `text` is the leader's ID, and `number` its token.
+  /// Emitted if a campaign with campaign_mode::try_once finds a leader. `text` is the leader's ID, and `number` its token.
   static constexpr int emit_other = 1;
   /// The delay between retries if the server rejects a resignation.
   static constexpr duration pause = std::chrono::seconds(1);
 
-  claim_election_machine(claim_election_options options, claim_patience patience,
+  claim_election_machine(claim_election_options options, campaign_mode if_blocked,
                          std::shared_ptr<claim_register> claims);
   ~claim_election_machine() override;
   [[nodiscard]] bool seeks_grant() const noexcept final { return true; }
@@ -68,7 +68,7 @@ class claim_election_machine final : public settled_machine {
 
   // The actions of the state table.
   void look();
-  void go_for_it();
+  void claim_if_ready();
   void prepare();
   void create_epoch(std::int64_t value, on_answer<create_node> then, reaction<> in_doubt);
   void make_claim();
@@ -80,14 +80,14 @@ class claim_election_machine final : public settled_machine {
   void resign();
   void examine();
   void repair();
-  void rest(const error& refusal);
+  void back_off(const error& refusal);
   void resigned();
   void discard_guard();
   void drop_claim();
   void make_parents_of(const std::string& node);
 
   const claim_election_options options_;
-  const claim_patience patience_;
+  const campaign_mode if_blocked_;
   const std::shared_ptr<claim_register> claims_;
 
   std::optional<epoch> epoch_;        // unset if the znode is missing, or if epoch_error_ is set

@@ -16,18 +16,18 @@ constexpr duration longest_attempt = std::chrono::milliseconds(200);
 }  // namespace
 
 duration contention::next_pause(const zkr::detail::deadline& call) {
-  const auto patience = std::min(call.timeout().value_or(default_timeout), default_timeout);
+  const auto time_budget = std::min(call.timeout().value_or(default_timeout), default_timeout);
   const auto age = call.elapsed();
   const std::scoped_lock lock(mutex_);
   const auto now = clock_now(client_);
   // The window also shrinks by the time for which the object has been idle.
   window_ -= std::min(window_, now - std::exchange(updated_at_, now));
-  if (window_ == duration::zero() || age >= patience) return duration::zero();
+  if (window_ == duration::zero() || age >= time_budget) return duration::zero();
   // With the sixth power, the pauses are halved after a ninth of the timeout, and negligible after half of it.
-  const double left = 1 - std::chrono::duration<double>(age) / patience;
+  const double left = 1 - std::chrono::duration<double>(age) / time_budget;
   const double cubed = left * left * left;
   const auto longest =
-      std::chrono::duration_cast<duration>(std::min(window_, patience / pauses_per_timeout) * cubed * cubed);
+      std::chrono::duration_cast<duration>(std::min(window_, time_budget / pauses_per_timeout) * cubed * cubed);
   return zkr::detail::random_backoff(client_, longest + duration(1));
 }
 

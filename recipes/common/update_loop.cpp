@@ -5,12 +5,12 @@
 namespace zkr::recipes {
 
 update_loop::update_loop(std::shared_ptr<versioned_node> on, operations steps, hooks calls, call_options wait)
-    : compound(std::move(steps), on->settings().recipe, on->settings().path, std::move(wait)),
+    : multi_step_operation(std::move(steps), on->settings().recipe, on->settings().path, std::move(wait)),
       on_(std::move(on)),
       hooks_(std::move(calls)) {}
 
 void update_loop::begin() {
-  pause(hooks_.prepare(), [this] { read_value(); });
+  sleep(hooks_.prepare(), [this] { read_value(); });
 }
 
 void update_loop::read_value() {
@@ -20,7 +20,7 @@ void update_loop::read_value() {
     if (seen.error().code() == errc::no_node) return create();
     fail(error(seen.error().code(), name(), path(), seen.error().detail()));
   };
-  read<node>([this](auto done) { steps().async_get(path(), std::move(done), {}, rest()); }, on_read);
+  read<node>([this](auto done) { steps().async_get(path(), std::move(done), {}, remaining()); }, on_read);
 }
 
 // The creation is not the caller's write, so it does not make the outcome of a failure unknown.
@@ -34,7 +34,7 @@ void update_loop::create() {
   });
   // Late copy: It can only recreate a deleted value, as any client would.
   async_create_with_parents(steps(), at.path, at.initial, {.acl = at.acl}, {.acl = at.parent_acl},
-                            std::move(on_created), rest());
+                            std::move(on_created), remaining());
 }
 
 void update_loop::change(node seen) {
@@ -58,7 +58,7 @@ void update_loop::write_value(std::string data, const stat_t& seen) {
     on_->races().note_lost(attempt_began_);
     begin();
   });
-  on_->begin_write(std::move(data), seen, std::move(on_written), rest());
+  on_->begin_write(std::move(data), seen, std::move(on_written), remaining());
 }
 
 }  // namespace zkr::recipes

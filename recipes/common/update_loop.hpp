@@ -2,14 +2,14 @@
 
 #include <memory>
 
-#include "client/compound.hpp"
+#include "client/multi_step_operation.hpp"
 #include "recipes/common/versioned_node.hpp"
 
 namespace zkr::recipes {
 
 /// Reads a versioned_node, computes new data, and writes it, retrying whenever another client wrote first. It creates a
 /// missing znode. The result is the znode as it was written, or as it was read if there was no change.
-class update_loop final : public zkr::detail::compound<node> {
+class update_loop final : public zkr::detail::multi_step_operation<node> {
  public:
   /// The loop calls these functions on its strand.
   struct hooks {

@@ -253,11 +253,11 @@ result<node> versioned_node::update(change how, update_kind kind, call_options w
 
 // The loop wakes this thread for each change, and at its end. If `how` throws, destroying `resume` abandons the loop.
 result<node> versioned_node::update_here(change& how, update_kind kind, call_options wait) {
-  struct meeting {
+  struct rendezvous {
     handler<node> wake;
     unique_function<void(next_data)> resume;
   };
-  const auto at = std::make_shared<meeting>();
+  const auto at = std::make_shared<rendezvous>();
   const auto steps = zkr::detail::on_step_strand(client_);
   const auto wake = [at](result<node> with) { std::exchange(at->wake, nullptr)(std::move(with)); };
   const auto sleep_after = [&](const auto& action) {

@@ -141,7 +141,7 @@ void config_follower::confirm(const config_version& older) {
     self->publish();
   };
   const auto found = std::make_shared<node>();
-  run_machine(client_, std::make_unique<fenced_read_machine>(options_.path, found),
+  run_machine(client_, std::make_unique<barrier_read_machine>(options_.path, found),
               handler<node>(on_handlers(client_, std::move(on_read))), {.stop = stop_.get_token()},
               [found](const recipes::verdict&) { return *found; });
 }

@@ -8,7 +8,7 @@
 #include "client/session/uuid_layout.hpp"
 #include "core/ascii.hpp"
 #include "core/shell_word.hpp"
-#include "recipes/common/reliance.hpp"
+#include "recipes/common/znode_use.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::recipes {
@@ -168,13 +168,13 @@ result<config_content> assemble(const std::vector<std::string>& parts, const con
   return content;
 }
 
-std::optional<reliance> config_store_reliance(const znode_question& asked) {
+std::optional<znode_use> config_store_use(const use_query& asked) {
   const bool is_piece = !uuid_of_part(node_name(asked.path)).empty();
   const auto root = is_piece ? parent_path(asked.path) : asked.path;
   if (asked.action == znode_action::copy) {
     const auto* const own = asked.facts.get(std::string(asked.path));
     if (!is_piece && (own == nullptr || !own->data.starts_with(index_magic))) return std::nullopt;
-    return reliance{std::string(root), "configuration store"};
+    return znode_use{std::string(root), "configuration store"};
   }
   // The server does not delete an index before its pieces.
   const bool may_be_index =
@@ -182,7 +182,7 @@ std::optional<reliance> config_store_reliance(const znode_question& asked) {
   if (asked.action == znode_action::merge || (!is_piece && !may_be_index) || asked.covers(root)) return std::nullopt;
   const auto* const index = asked.facts.get(std::string(root));
   if (index == nullptr || index->data.empty() || !parse_index(index->data)) return std::nullopt;
-  return reliance{
+  return znode_use{
       std::string(root),
       fmt::format("holds the internal data of a configuration store, and changing it would damage the store; "
                   "use zkr config set {0} KEY=VALUE or zkr config publish {0}, or delete the whole store "

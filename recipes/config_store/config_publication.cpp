@@ -38,7 +38,7 @@ void config_publication::begin() {
 }
 
 void config_publication::attempt() {
-  pause(of_->races()->next_pause(limit()), [this] { read_index(); });
+  sleep(of_->races()->next_pause(limit()), [this] { read_index(); });
 }
 
 // ---- reading the current state --------------------------------------------------------------------------------------
@@ -56,13 +56,13 @@ void config_publication::read_index() {
   const auto proceed = [this, both] {
     if (both->index && both->acl) on_read(*both->index, *both->acl);
   };
-  read<node>([this](auto done) { steps().async_get(path(), std::move(done), {}, rest()); },
+  read<node>([this](auto done) { steps().async_get(path(), std::move(done), {}, remaining()); },
              [both, proceed](result<node> index) {
                both->index.emplace(std::move(index));
                proceed();
              });
   if (has_acl) return;
-  read<node_acl>([this](auto done) { steps().async_get_acl(path(), std::move(done), rest()); },
+  read<node_acl>([this](auto done) { steps().async_get_acl(path(), std::move(done), remaining()); },
                  [both, proceed](result<node_acl> found) {
                    both->acl.emplace(found ? result<acl_list>(std::move(found->acl)) : found.error());
                    proceed();
@@ -80,7 +80,7 @@ void config_publication::on_read(const result<node>& index, const result<acl_lis
     if (!own && own.error().code() != errc::unsupported) return on_unread(own.error());
     inherit_acl(index, acl, own.value_or(std::vector<identity>()));
   };
-  read<std::vector<identity>>([this](auto done) { steps().async_who_am_i(std::move(done), rest()); },
+  read<std::vector<identity>>([this](auto done) { steps().async_who_am_i(std::move(done), remaining()); },
                               std::move(identified));
 }
 
@@ -105,7 +105,7 @@ void config_publication::inherit_acl(const node& index, const acl_list& acl, con
 
 void config_publication::on_unread(const error& why) {
   if (why.code() == errc::no_node) return create();
-  if (goes_on_after(why.code())) return read_index();
+  if (can_continue_after(why.code())) return read_index();
   end(failure(why.code(), why.detail()));
 }
 
@@ -124,14 +124,14 @@ void config_publication::on_index(const node& index) {
       return end(overwritten_index(path(), *all));
     on_history(*std::move(all));
   });
-  recover_index(steps(), path(), index, std::move(recovered), rest());
+  recover_index(steps(), path(), index, std::move(recovered), remaining());
 }
 
 void config_publication::on_history(config_index all) {
   index_ = std::move(all);
   if (expected_ && *expected_ != index_.current()) {
     if (*expected_ > index_.current() && !std::exchange(has_synced_, true)) {  // this server may be lagging
-      steps().async_sync(path(), nullptr, rest());
+      steps().async_sync(path(), nullptr, remaining());
       return read_index();
     }
     return end(failure(errc::bad_version, "the current generation is " + std::to_string(index_.current())));
@@ -145,7 +145,7 @@ void config_publication::on_history(config_index all) {
 
 /// Whether to retry a read that failed because the session was lost. It is retried in the next session, if one follows,
 /// until the caller's deadline.
-bool config_publication::goes_on_after(errc problem) {
+bool config_publication::can_continue_after(errc problem) {
   if (problem != errc::session_lost) return false;
   // The same failure in the same state shows that no session follows, or that the client is pinned to the lost one.
   const auto now = steps().session();
@@ -164,7 +164,7 @@ void config_publication::create() {
   const auto& options = of_->options();
   // Late copy: It can only recreate a deleted store, as any publisher would.
   async_create_with_parents(steps(), path(), {}, {.acl = options.acl}, {.acl = options.parent_acl}, step<created>(made),
-                            rest());
+                            remaining());
 }
 
 void config_publication::load(std::uint64_t generation, next_step then) {
@@ -175,7 +175,7 @@ void config_publication::load(std::uint64_t generation, next_step then) {
   auto loaded = machine_step<config_content>([this, then, uuid = entry->uuid](result<config_content> content) {
     if (content) return (this->*then)(*std::move(content));
     const auto& why = content.error();
-    if (goes_on_after(why.code())) return read_index();
+    if (can_continue_after(why.code())) return read_index();
     if (why.code() == errc::data_inconsistency) return on_damaged(then, why.detail());
     if (why.code() == errc::no_auth && needs_content(then)) {
       return end(failure(errc::no_auth,
@@ -189,7 +189,7 @@ void config_publication::load(std::uint64_t generation, next_step then) {
     if (std::exchange(missing_, uuid) != uuid) return read_index();
     on_damaged(then, "another client deleted the znodes that hold a generation's content");
   });
-  load_generation(steps(), path(), *entry, std::move(loaded), rest());
+  load_generation(steps(), path(), *entry, std::move(loaded), remaining());
 }
 
 /// Only a publication of changes needs the current content, so a replacement or a rollback can repair a store.
@@ -235,7 +235,7 @@ void config_publication::skip_unless_damaged() {
     if (stored && *stored == current_) return skip_unless_outdated();
     switch_to(current_);
   };
-  load_generation(steps(), path(), index_.entries.front(), machine_step<config_content>(loaded), rest());
+  load_generation(steps(), path(), index_.entries.front(), machine_step<config_content>(loaded), remaining());
 }
 
 /// No write checks the index's version here, and the index may have come from a lagging server.
@@ -248,8 +248,8 @@ void config_publication::skip_unless_outdated() {
     end(config_published{entry.generation, {}});
   };
   const auto found = std::make_shared<node>();
-  run_machine(steps(), std::make_unique<fenced_read_machine>(path(), found), machine_step<node>(confirmed), rest(),
-              [found](const verdict&) { return *found; });
+  run_machine(steps(), std::make_unique<barrier_read_machine>(path(), found), machine_step<node>(confirmed),
+              remaining(), [found](const verdict&) { return *found; });
 }
 
 void config_publication::switch_to(config_content next) {
@@ -273,7 +273,8 @@ void config_publication::switch_to(config_content next) {
     return end.said.what == publish_machine::emit_beaten ? error(errc::bad_version, "config_store", path)
                                                          : result<void>();
   };
-  run_machine(steps(), std::move(machine), std::move(offered), rest(), std::move(unless_beaten), std::move(on_rival));
+  run_machine(steps(), std::move(machine), std::move(offered), remaining(), std::move(unless_beaten),
+              std::move(on_rival));
 }
 
 void config_publication::on_offered(config_content next, const result<void>& how) {

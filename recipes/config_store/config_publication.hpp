@@ -5,7 +5,7 @@
 #include <string>
 #include <variant>
 
-#include "client/compound.hpp"
+#include "client/multi_step_operation.hpp"
 #include "recipes/config_store/config_follower.hpp"
 #include "recipes/config_store/publish_machine.hpp"
 
@@ -17,11 +17,11 @@ using config_order = std::variant<config_changes, config_content, std::uint64_t>
 /// One publication. It reads the index and the current generation, builds and validates the new content, and runs a
 /// publish_machine. It retries if another publisher was faster, or if the attempt is known not to have been applied
 /// after a disconnect. Everything except run() happens on the follower's strand.
-class config_publication final : public zkr::detail::compound<config_published> {
+class config_publication final : public zkr::detail::multi_step_operation<config_published> {
  public:
   config_publication(std::shared_ptr<config_follower> of, config_order what, config_store::expectation expected,
                      call_options wait)
-      : compound(of->client(), "config_store", of->options().path, std::move(wait)),
+      : multi_step_operation(of->client(), "config_store", of->options().path, std::move(wait)),
         of_(std::move(of)),
         what_(std::move(what)),
         expected_(expected) {}
@@ -42,7 +42,7 @@ class config_publication final : public zkr::detail::compound<config_published> 
   void load(std::uint64_t generation, next_step then);
   [[nodiscard]] bool needs_content(next_step then) const;
   void on_damaged(next_step then, const std::string& how);
-  [[nodiscard]] bool goes_on_after(errc problem);
+  [[nodiscard]] bool can_continue_after(errc problem);
   [[nodiscard]] std::size_t history_length() const;
   void offer(config_content next);
   void skip_unless_damaged();

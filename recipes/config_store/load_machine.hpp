@@ -38,9 +38,9 @@ class load_machine final : public settled_machine {
 };
 
 /// Reads a znode after a write barrier, so that the result has every earlier write.
-class fenced_read_machine final : public settled_machine {
+class barrier_read_machine final : public settled_machine {
  public:
-  fenced_read_machine(std::string path, std::shared_ptr<node> into)
+  barrier_read_machine(std::string path, std::shared_ptr<node> into)
       : settled_machine("config_store", std::move(path)), into_(std::move(into)) {}
 
  private:

@@ -5,9 +5,9 @@
 #include <algorithm>
 
 #include "core/shell_word.hpp"
+#include "recipes/common/contenders/reservation_name.hpp"
 #include "recipes/common/integer_in.hpp"
-#include "recipes/common/queue/reservation_name.hpp"
-#include "recipes/common/reliance.hpp"
+#include "recipes/common/znode_use.hpp"
 
 namespace zkr::recipes {
 namespace {
@@ -51,16 +51,16 @@ std::optional<pause_record> pause_in(const std::vector<std::string>& children) {
 }
 
 /// A command that deletes the whole election deletes its pause too. A write would use up the watch of another client's candidate.
-std::optional<reliance> pause_reliance(const znode_question& asked) {
+std::optional<znode_use> pause_use(const use_query& asked) {
   if (!belongs_to_pause(asked.path)) return std::nullopt;
   const std::string election(parent_path(asked.path));
   const bool harms =
       asked.action == znode_action::remove ? !asked.covers(election) : asked.action == znode_action::overwrite;
   if (!harms || asked.facts.get(std::string(asked.path)) == nullptr) return std::nullopt;
-  return reliance{election,
-                  "belongs to the pause of an election, which keeps its standbys from taking over; end it with "
-                  "zkr resume " +
-                      zkr::detail::shell_word(election)};
+  return znode_use{election,
+                   "belongs to the pause of an election, which keeps its standbys from taking over; end it with "
+                   "zkr resume " +
+                       zkr::detail::shell_word(election)};
 }
 
 }  // namespace zkr::recipes

@@ -4,14 +4,14 @@
 #include <functional>
 
 #include "recipes/common/campaign.hpp"
-#include "recipes/common/queue/acquisitions.hpp"
-#include "recipes/common/queue/locking.hpp"
+#include "recipes/common/contenders/acquisitions.hpp"
+#include "recipes/common/contenders/locking.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
 namespace {
 
-using recipes::queue_patience;
+using recipes::wait_mode;
 using maybe_grant = std::optional<grant>;
 using maybe_locks = maybe<held_locks>;
 
@@ -28,14 +28,14 @@ handler<maybe<Held>> as_grant(handler<maybe_grant> done) {
   };
 }
 
-using starter = std::function<void(const operations&, queue_patience, handler<maybe_grant>, call_options)>;
+using starter = std::function<void(const operations&, wait_mode, handler<maybe_grant>, call_options)>;
 
 /// Binds a function such as start_mutex() to a lock's options.
 template <typename Options, typename Start>
 starter start_with(Start start, Options lock) {
-  return [start, lock = std::move(lock)](const operations& on, queue_patience patience, handler<maybe_grant> done,
+  return [start, lock = std::move(lock)](const operations& on, wait_mode if_blocked, handler<maybe_grant> done,
                                          call_options wait) {
-    start(on, lock, patience, as_grant<held_lock>(std::move(done)), std::move(wait));
+    start(on, lock, if_blocked, as_grant<held_lock>(std::move(done)), std::move(wait));
   };
 }
 
@@ -50,13 +50,13 @@ struct multi_lock::part {
 /// Acquires the locks one after the other. Everything except the first step runs on the client's inner strand.
 class multi_lock::acquisition : public std::enable_shared_from_this<acquisition> {
  public:
-  acquisition(const multi_lock& of, queue_patience patience)
-      : client_(of.client_), parts_(of.parts_), patience_(patience) {}
+  acquisition(const multi_lock& of, wait_mode if_blocked)
+      : client_(of.client_), parts_(of.parts_), if_blocked_(if_blocked) {}
 
-  static void run(const multi_lock& of, queue_patience patience, handler<maybe_locks> done, call_options wait) {
+  static void run(const multi_lock& of, wait_mode if_blocked, handler<maybe_locks> done, call_options wait) {
     if (auto refusal = why_refused(of)) return done(*std::move(refusal));
-    if (patience == queue_patience::once && !wait.timeout) wait.timeout = recipes::default_timeout;
-    const auto one = std::make_shared<acquisition>(of, patience);
+    if (if_blocked == wait_mode::try_once && !wait.timeout) wait.timeout = recipes::default_timeout;
+    const auto one = std::make_shared<acquisition>(of, if_blocked);
     auto ended = [one, done = std::move(done)](const result<void>& outcome) mutable {
       if (outcome) return done(one->take());
       done(one->abandon(outcome.error()));
@@ -79,7 +79,7 @@ class multi_lock::acquisition : public std::enable_shared_from_this<acquisition>
 
   void next() {
     parts_[held_.size()]->start(
-        client_, patience_, [self = shared_from_this()](result<maybe_grant> got) { self->on_answer(std::move(got)); },
+        client_, if_blocked_, [self = shared_from_this()](result<maybe_grant> got) { self->on_answer(std::move(got)); },
         {.stop = stop_.get_token()});
   }
 
@@ -119,7 +119,7 @@ class multi_lock::acquisition : public std::enable_shared_from_this<acquisition>
 
   const operations client_;
   const std::vector<std::shared_ptr<const part>> parts_;
-  const queue_patience patience_;
+  const wait_mode if_blocked_;
   std::stop_source stop_;
   handler<void> done_;
   std::vector<grant> held_;  // the grants of the first parts, in order
@@ -151,32 +151,33 @@ multi_lock& multi_lock::add_shared(shared_mutex_options lock) {
 
 multi_lock& multi_lock::add(semaphore_options lock, std::int32_t count) {
   auto path = lock.path;
-  auto start = [lock = std::move(lock), count](const operations& on, queue_patience patience, handler<maybe_grant> done,
+  auto start = [lock = std::move(lock), count](const operations& on, wait_mode if_blocked, handler<maybe_grant> done,
                                                call_options wait) {
-    recipes::start_permits(on, lock, count, patience, as_grant<permit>(std::move(done)), std::move(wait));
+    recipes::start_permits(on, lock, count, if_blocked, as_grant<permit>(std::move(done)), std::move(wait));
   };
   return add(part{std::move(path), std::move(start)});
 }
 
 result<held_locks> multi_lock::acquire(call_options wait) const {
   return recipes::block_on<held_locks>(client_, multi_lock_name, [&](handler<held_locks> done) {
-    acquisition::run(*this, queue_patience::wait, recipes::certainly(std::move(done)), std::move(wait));
+    acquisition::run(*this, wait_mode::wait, recipes::unwrap_optional(std::move(done)), std::move(wait));
   });
 }
 
 void multi_lock::async_acquire(handler<held_locks> done, call_options wait) const {
-  acquisition::run(*this, queue_patience::wait,
-                   recipes::certainly<held_locks>(recipes::on_handlers(client_, std::move(done))), std::move(wait));
+  acquisition::run(*this, wait_mode::wait,
+                   recipes::unwrap_optional<held_locks>(recipes::on_handlers(client_, std::move(done))),
+                   std::move(wait));
 }
 
 result<maybe_locks> multi_lock::try_acquire(call_options wait) const {
   return recipes::block_on<maybe_locks>(client_, multi_lock_name, [&](handler<maybe_locks> done) {
-    acquisition::run(*this, queue_patience::once, std::move(done), std::move(wait));
+    acquisition::run(*this, wait_mode::try_once, std::move(done), std::move(wait));
   });
 }
 
 void multi_lock::async_try_acquire(handler<maybe_locks> done, call_options wait) const {
-  acquisition::run(*this, queue_patience::once, recipes::on_handlers(client_, std::move(done)), std::move(wait));
+  acquisition::run(*this, wait_mode::try_once, recipes::on_handlers(client_, std::move(done)), std::move(wait));
 }
 
 }  // namespace zkr

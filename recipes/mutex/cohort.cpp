@@ -65,7 +65,7 @@ void cohort::try_acquire(handler<maybe_lock> done, call_options wait) {
   if (!free) return done(maybe_lock());  // Another local caller holds the lock, or is ahead of us.
   auto got = [self = shared_from_this(), who = std::make_shared<handler<maybe_lock>>(std::move(done))](
                  result<maybe_lock> lock) { self->on_node(std::move(lock), who); };
-  start_mutex(client_, at_, queue_patience::once, std::move(got), std::move(wait));
+  start_mutex(client_, at_, wait_mode::try_once, std::move(got), std::move(wait));
 }
 
 void cohort::enter(const waiter& who) {
@@ -173,7 +173,7 @@ void cohort::perform(step next) {
   }
   if (next.acquire.stop_possible()) {
     auto got = [self = shared_from_this()](result<maybe_lock> lock) { self->on_node(std::move(lock), nullptr); };
-    start_mutex(client_, at_, queue_patience::wait, std::move(got), {.stop = next.acquire});
+    start_mutex(client_, at_, wait_mode::wait, std::move(got), {.stop = next.acquire});
   }
   for (const auto& one : next.failed) (*one)(next.why ? result<maybe_lock>(*next.why) : maybe_lock());
   if (!next.next) return;

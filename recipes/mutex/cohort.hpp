@@ -5,7 +5,7 @@
 #include <mutex>
 #include <stop_token>
 
-#include "recipes/common/queue/acquisitions.hpp"
+#include "recipes/common/contenders/acquisitions.hpp"
 #include "zkrecipes/process_local.hpp"
 
 namespace zkr::recipes {

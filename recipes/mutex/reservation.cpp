@@ -6,9 +6,9 @@
 
 #include "recipes/common/bound_call.hpp"
 #include "recipes/common/campaign.hpp"
-#include "recipes/common/queue/locking.hpp"
-#include "recipes/common/queue/queue_machine.hpp"
-#include "recipes/common/queue/reservation_name.hpp"
+#include "recipes/common/contenders/contender_machine.hpp"
+#include "recipes/common/contenders/locking.hpp"
+#include "recipes/common/contenders/reservation_name.hpp"
 #include "recipes/mutex/mutex_queue.hpp"
 #include "recipes/mutex/reserve_machine.hpp"
 #include "zkrecipes/path.hpp"
@@ -22,10 +22,10 @@ namespace {
 
 /// A *step*: the contender of an ordinary mutex whose parent is a reservation. The server does not delete a znode that has
 /// a child, so the reservation lasts at least as long as the step's lease. See PROTOCOL.md.
-class step_machine final : public queue_machine {
+class step_machine final : public contender_machine {
  public:
   /// @param queue The settings of the lock's queue.
-  step_machine(queue_settings queue, std::string reservation_id);
+  step_machine(contender_settings queue, std::string reservation_id);
 
  private:
   void begin() override;
@@ -43,13 +43,13 @@ class step_machine final : public queue_machine {
 
 constexpr std::string_view touching_state = "touching";
 
-queue_settings queue_of_steps(queue_settings queue) {
+contender_settings queue_of_steps(contender_settings queue) {
   queue.creates_parents = false;  // That would revive a reservation whose successor holds the lock.
   return queue;
 }
 
-step_machine::step_machine(queue_settings queue, std::string reservation_id)
-    : queue_machine(queue_of_steps(std::move(queue))), reservation_id_(std::move(reservation_id)) {}
+step_machine::step_machine(contender_settings queue, std::string reservation_id)
+    : contender_machine(queue_of_steps(std::move(queue))), reservation_id_(std::move(reservation_id)) {}
 
 /// Another process may have made the reservation a moment ago, which a lagging server shows only after a write barrier.
 void step_machine::begin() {
@@ -60,16 +60,16 @@ void step_machine::begin() {
 
 void step_machine::on_lock_listed(settled<child_list> children) {
   if (!children && !children.is(errc::no_node)) return fail(children.error());
-  const auto queue = children ? sort_queue(children->names, settings().markers).ordered : std::vector<contender>();
+  const auto queue = children ? sort_queue(children->names, settings().patterns).ordered : std::vector<contender>();
   const auto first = queue.empty() ? std::nullopt : reservation_name::parse(queue.front().name);
   if (!first || first->key != reservation_key(reservation_id_)) return fail(not_reserved(path(), reservation_id_));
   token_ = first->token;
   move_to(join_path(path(), queue.front().name));
-  queue_machine::begin();
+  contender_machine::begin();
 }
 
 void step_machine::on_created(settled<created> made) {
-  made.is(errc::no_node) ? begin() : queue_machine::on_created(made);
+  made.is(errc::no_node) ? begin() : contender_machine::on_created(made);
 }
 
 /// The write makes a deletion in flight fail, which could otherwise delete the reservation after this step.
@@ -90,7 +90,7 @@ void step_machine::on_touched(settled<committed> touched) {
   ask_for_grant({.path = own_->path, .fencing_token = token_, .check_path = own_->path});
 }
 
-void step_machine::on_reconnected() { is_in(touching_state) ? list() : queue_machine::on_reconnected(); }
+void step_machine::on_reconnected() { is_in(touching_state) ? list() : contender_machine::on_reconnected(); }
 
 /// The idle time starts at the end of the step.
 void step_machine::withdraw() {
@@ -182,21 +182,22 @@ void release_machine::on_removed(settled<reply_value> removed) {
 }
 
 /// A reservation leaves no release mark, and its data is its ID.
-queue_settings queue_without_marks(const mutex_options& at, queue_patience patience) {
+contender_settings queue_without_marks(const mutex_options& at, wait_mode if_blocked) {
   auto queue = mutex_queue(at);
   queue.marks_from.reset();
-  queue.patience = patience;
+  queue.if_blocked = if_blocked;
   return queue;
 }
 
-std::optional<error> why_no_reservation(const operations& client, const queue_settings& queue, const std::string& id) {
+std::optional<error> why_no_reservation(const operations& client, const contender_settings& queue,
+                                        const std::string& id) {
   if (id.empty())
     return error(errc::invalid_argument, queue.recipe, queue.path, "a reservation's ID must not be empty");
   return why_no_contender(client, queue);
 }
 
-call_options limited_if_once(call_options wait, queue_patience patience) {
-  if (patience == queue_patience::once && !wait.timeout) wait.timeout = default_timeout;
+call_options limited_if_once(call_options wait, wait_mode if_blocked) {
+  if (if_blocked == wait_mode::try_once && !wait.timeout) wait.timeout = default_timeout;
   return wait;
 }
 
@@ -209,8 +210,8 @@ void start_reservation_release(const operations& client, const mutex_options& at
 }  // namespace
 
 void start_reserve(const operations& client, const mutex_options& at, std::string id, duration idle_limit,
-                   queue_patience patience, handler<maybe<std::int64_t>> done, call_options wait) {
-  auto queue = queue_without_marks(at, patience);
+                   wait_mode if_blocked, handler<maybe<std::int64_t>> done, call_options wait) {
+  auto queue = queue_without_marks(at, if_blocked);
   if (auto why = why_no_reservation(client, queue, id)) return done(*std::move(why));
   if (idle_limit <= duration::zero()) {
     return done(error(errc::invalid_argument, queue.recipe, queue.path,
@@ -222,23 +223,23 @@ void start_reserve(const operations& client, const mutex_options& at, std::strin
                                                            : maybe<std::int64_t>();
   };
   run_machine(client, std::make_unique<reserve_machine>(std::move(queue), idle_limit), std::move(done),
-              limited_if_once(std::move(wait), patience), token_of);
+              limited_if_once(std::move(wait), if_blocked), token_of);
 }
 
-void start_step(const operations& client, const mutex_options& at, std::string id, queue_patience patience,
+void start_step(const operations& client, const mutex_options& at, std::string id, wait_mode if_blocked,
                 handler<maybe<held_lock>> done, call_options wait) {
-  auto queue = queue_without_marks(at, patience);
+  auto queue = queue_without_marks(at, if_blocked);
   if (auto why = why_no_reservation(client, queue, id)) return done(*std::move(why));
   const auto lock_of = [](verdict end) {
     return end.held.valid() ? maybe<held_lock>(held_lock(std::move(end.held))) : maybe<held_lock>();
   };
   run_machine(client, std::make_unique<step_machine>(std::move(queue), std::move(id)), std::move(done),
-              limited_if_once(std::move(wait), patience), lock_of);
+              limited_if_once(std::move(wait), if_blocked), lock_of);
 }
 
 std::int64_t step_number(std::string_view holder) {
   if (holder.empty() || !is_reservation(parent_path(holder))) return 0;
-  return std::int64_t{1} + parse_sequence(node_name(holder), mutex_marker).value_or(0);
+  return std::int64_t{1} + parse_sequence(node_name(holder), mutex_pattern).value_or(0);
 }
 
 transaction mark_of_running_step(const std::string& reservation, const acl_list& acl) {
@@ -260,40 +261,40 @@ std::int64_t held_lock::step() const { return recipes::step_number(path()); }
 
 result<std::int64_t> mutex::reserve(std::string id, duration idle_limit, call_options wait) {
   return recipes::block_on<std::int64_t>(client_, "mutex", [&](handler<std::int64_t> done) {
-    recipes::start_reserve(client_, options_, std::move(id), idle_limit, recipes::queue_patience::wait,
-                           recipes::certainly(std::move(done)), std::move(wait));
+    recipes::start_reserve(client_, options_, std::move(id), idle_limit, recipes::wait_mode::wait,
+                           recipes::unwrap_optional(std::move(done)), std::move(wait));
   });
 }
 
 void mutex::async_reserve(std::string id, duration idle_limit, handler<std::int64_t> done, call_options wait) {
-  recipes::start_reserve(client_, options_, std::move(id), idle_limit, recipes::queue_patience::wait,
-                         recipes::certainly<std::int64_t>(recipes::on_handlers(client_, std::move(done))),
+  recipes::start_reserve(client_, options_, std::move(id), idle_limit, recipes::wait_mode::wait,
+                         recipes::unwrap_optional<std::int64_t>(recipes::on_handlers(client_, std::move(done))),
                          std::move(wait));
 }
 
 result<maybe<std::int64_t>> mutex::try_reserve(std::string id, duration idle_limit, call_options wait) {
   return recipes::bind_call(recipes::start_reserve, client_, options_, std::move(id), idle_limit,
-                            recipes::queue_patience::once)
+                            recipes::wait_mode::try_once)
       .block<maybe<std::int64_t>>("mutex", wait);
 }
 
 void mutex::async_try_reserve(std::string id, duration idle_limit, handler<maybe<std::int64_t>> done,
                               call_options wait) {
-  recipes::bind_call(recipes::start_reserve, client_, options_, std::move(id), idle_limit,
-                     recipes::queue_patience::once)
+  recipes::bind_call(recipes::start_reserve, client_, options_, std::move(id), idle_limit, recipes::wait_mode::try_once)
       .async(std::move(done), wait);
 }
 
 result<held_lock> mutex::acquire_reserved(std::string id, call_options wait) {
   return recipes::block_on<held_lock>(client_, "mutex", [&](handler<held_lock> done) {
-    recipes::start_step(client_, options_, std::move(id), recipes::queue_patience::wait,
-                        recipes::certainly(std::move(done)), std::move(wait));
+    recipes::start_step(client_, options_, std::move(id), recipes::wait_mode::wait,
+                        recipes::unwrap_optional(std::move(done)), std::move(wait));
   });
 }
 
 void mutex::async_acquire_reserved(std::string id, handler<held_lock> done, call_options wait) {
-  recipes::start_step(client_, options_, std::move(id), recipes::queue_patience::wait,
-                      recipes::certainly<held_lock>(recipes::on_handlers(client_, std::move(done))), std::move(wait));
+  recipes::start_step(client_, options_, std::move(id), recipes::wait_mode::wait,
+                      recipes::unwrap_optional<held_lock>(recipes::on_handlers(client_, std::move(done))),
+                      std::move(wait));
 }
 
 result<void> mutex::release_reserved(std::string id, call_options wait) {

@@ -4,16 +4,16 @@
 #include <string>
 #include <string_view>
 
-#include "recipes/common/queue/queue_machine.hpp"
+#include "recipes/common/contenders/contender_machine.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 
 // These functions start the calls for a reservation. `done` runs on the client's inner strand, or inside the call. Its
-// value is unset if `patience` is `once` and the call would have to wait.
+// value is unset if `if_blocked` is `try_once` and the call would have to wait.
 namespace zkr::recipes {
 
 void start_reserve(const operations& client, const mutex_options& at, std::string id, duration idle_limit,
-                   queue_patience patience, handler<maybe<std::int64_t>> done, call_options wait);
-void start_step(const operations& client, const mutex_options& at, std::string id, queue_patience patience,
+                   wait_mode if_blocked, handler<maybe<std::int64_t>> done, call_options wait);
+void start_step(const operations& client, const mutex_options& at, std::string id, wait_mode if_blocked,
                 handler<maybe<held_lock>> done, call_options wait);
 
 /// Returns held_lock::step() for the znode of a holder.

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "recipes/common/queue/lock_markers.hpp"
+#include "recipes/common/contenders/lock_patterns.hpp"
 #include "recipes/mutex/reservation.hpp"
 #include "zkrecipes/path.hpp"
 
@@ -16,7 +16,7 @@ constexpr duration unreadable_call_pause = std::chrono::seconds(10);
 
 }  // namespace
 
-reserve_machine::reserve_machine(queue_settings queue, duration idle_limit) : queue_machine(std::move(queue)) {
+reserve_machine::reserve_machine(contender_settings queue, duration idle_limit) : contender_machine(std::move(queue)) {
   name_.key = reservation_key(settings().id);
   if (idle_limit <= longest_idle_limit) name_.idle_limit = std::chrono::ceil<std::chrono::seconds>(idle_limit);
 }
@@ -72,7 +72,7 @@ void reserve_machine::on_joined(const std::string& stem, settled<committed> made
   own_ = own_node{made->front().path};
   for (auto pad = made->begin() + 1; pad != made->end(); ++pad) pads_.push_back(pad->path);
   if (is_over()) return leave();
-  watch_counter(own_->path, settings().markers.front());
+  watch_counter(own_->path, settings().patterns.front());
   enter("reading_token");  // A transaction does not return the metadata of a sequential znode.
   ask(check_exists{own_->path}, &reserve_machine::on_own_stat);
 }
@@ -110,7 +110,7 @@ void reserve_machine::find_position(const std::vector<contender>& queue) {
     return groups.starts_with(digits) || !groups.starts_with(keyed_group);  // Release 0.7.0 shows no key.
   });
   call == own ? watched_call_.clear() : watch_call(join_path(path(), call->name));
-  queue_machine::find_position(queue);
+  contender_machine::find_position(queue);
 }
 
 /// Takes over an existing reservation with our ID. The write makes a deletion in flight fail, whether that comes from
@@ -169,18 +169,18 @@ void reserve_machine::succeed_with(std::int64_t token) {
 // ---- leaving --------------------------------------------------------------------------------------------------------
 
 void reserve_machine::withdraw() {
-  queue_machine::withdraw();
+  contender_machine::withdraw();
   for (auto& pad : std::exchange(pads_, {})) discard(std::move(pad));
 }
 
 /// The names of our znodes arrive in the reply to the join, so on_joined() has to delete them.
 void reserve_machine::on_cancel() {
-  if (!is_in(queue_state::creating)) leave();
+  if (!is_in(contender_state::creating)) leave();
 }
 
 void reserve_machine::on_session_over() {
   watched_call_.clear();
-  queue_machine::on_session_over();
+  contender_machine::on_session_over();
 }
 
 }  // namespace zkr::recipes

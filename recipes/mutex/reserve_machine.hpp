@@ -3,20 +3,20 @@
 #include <string>
 #include <vector>
 
-#include "recipes/common/queue/queue_machine.hpp"
-#include "recipes/common/queue/reservation_name.hpp"
+#include "recipes/common/contenders/contender_machine.hpp"
+#include "recipes/common/contenders/reservation_name.hpp"
 
 namespace zkr::recipes {
 
 /// Waits in the queue as an ephemeral contender, followed by two placeholder znodes (*pads*). At its turn, it replaces
 /// the three znodes with a persistent reservation. PROTOCOL.md explains why, and test/models/reservation.pml checks it.
-class reserve_machine final : public queue_machine {
+class reserve_machine final : public contender_machine {
  public:
   /// Emitted on success. Its `number` is the fencing token.
   static constexpr int emit_reserved = emit_taken + 1;
 
   /// @param queue  Its `id` is that of the reservation.
-  reserve_machine(queue_settings queue, duration idle_limit);
+  reserve_machine(contender_settings queue, duration idle_limit);
 
  private:
   [[nodiscard]] std::string own_uuid() const override;

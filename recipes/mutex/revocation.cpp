@@ -1,6 +1,6 @@
 #include "recipes/common/bound_call.hpp"
 #include "recipes/common/campaign.hpp"
-#include "recipes/common/queue/reservation_name.hpp"
+#include "recipes/common/contenders/reservation_name.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/contender_data.hpp"
 #include "zkrecipes/recipes/mutex.hpp"

@@ -5,7 +5,7 @@
 
 #include "core/ascii.hpp"
 #include "recipes/common/integer_in.hpp"
-#include "recipes/common/reliance.hpp"
+#include "recipes/common/znode_use.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
 #include "zkrecipes/recipes/partition_group.hpp"
 
@@ -157,14 +157,14 @@ std::optional<error> why_out_of_range(const std::string& path, std::string_view 
 
 namespace zkr::recipes {
 
-std::optional<reliance> partition_group_reliance(const znode_question& asked) {
+std::optional<znode_use> partition_group_use(const use_query& asked) {
   using partitions::group_paths;
   const auto parent = parent_path(asked.path);
   for (const auto part : {asked.path, parent}) {
     if (asked.action != znode_action::copy || std::ranges::count(group_paths::stored, node_name(part)) == 0) continue;
     const group_paths at{std::string(parent_path(part))};
     if (asked.facts.get(at / group_paths::config) != nullptr && asked.facts.get(at / group_paths::epochs) != nullptr)
-      return reliance{at.root, "partition group"};
+      return znode_use{at.root, "partition group"};
   }
   const bool is_claim = asked.stat.ephemeral_owner != 0 && node_name(parent) == group_paths::owners &&
                         !tree_guard::is_guard_name(node_name(asked.path));
@@ -173,9 +173,10 @@ std::optional<reliance> partition_group_reliance(const znode_question& asked) {
   const auto* const config = asked.facts.get(at / group_paths::config);
   if (config == nullptr || (config->stat.mzxid != 0 && !config->data.starts_with(partitions::config_prefix)))
     return std::nullopt;
-  return reliance{at.root,
-                  "shows that a member owns this partition, and deleting it could allow two owners; run zkr partitions "
-                  "with --drain, or stop the owner's process"};
+  return znode_use{
+      at.root,
+      "shows that a member owns this partition, and deleting it could allow two owners; run zkr partitions "
+      "with --drain, or stop the owner's process"};
 }
 
 }  // namespace zkr::recipes

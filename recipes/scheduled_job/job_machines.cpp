@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "recipes/common/queue/lock_markers.hpp"
+#include "recipes/common/contenders/lock_patterns.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
 
@@ -50,7 +50,7 @@ void job_update_machine::on_history(settled<node> found) {
   // A run is recorded under the job's lock. If the lock now has no contender, either the run has died, or the history
   // has changed and our write will fail.
   ask(list_children{with_.path}, [this, history = *stored, version](settled<child_list> lock) mutable {
-    const auto is_contender = [](const std::string& name) { return name.find(mutex_marker) != std::string::npos; };
+    const auto is_contender = [](const std::string& name) { return name.find(mutex_pattern) != std::string::npos; };
     if (lock ? std::none_of(lock->names.begin(), lock->names.end(), is_contender) : lock.is(errc::no_node))
       mark_interrupted(history);
     write_history(history, version);

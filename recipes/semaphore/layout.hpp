@@ -3,7 +3,7 @@
 #include <string>
 #include <string_view>
 
-#include "recipes/common/queue/lock_markers.hpp"
+#include "recipes/common/contenders/lock_patterns.hpp"
 #include "zkrecipes/path.hpp"
 
 // The directories of a semaphore, as Curator's InterProcessSemaphoreV2 names them. PROTOCOL.md describes them.

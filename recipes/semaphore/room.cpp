@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "client/session/uuid_layout.hpp"
+#include "recipes/common/contenders/lock_patterns.hpp"
 #include "recipes/common/integer_in.hpp"
-#include "recipes/common/queue/lock_markers.hpp"
 
 namespace zkr::recipes::semaphore_room {
 namespace {
@@ -21,7 +21,7 @@ struct demand {
 };
 
 std::optional<demand> demand_in(std::string_view name) {
-  const auto end = name.rfind(mutex_marker);
+  const auto end = name.rfind(mutex_pattern);
   if (end == std::string_view::npos || end == 0) return std::nullopt;
   name = name.substr(0, end - 1);
   name.remove_prefix(name.rfind('-') + 1);
@@ -41,8 +41,8 @@ std::string_view owner_of(std::string_view name) {
 
 }  // namespace
 
-std::string waiter_marker(std::size_t count, std::int32_t permits) {
-  return std::to_string(count).append(count_infix).append(std::to_string(permits)).append("-").append(mutex_marker);
+std::string waiter_suffix(std::size_t count, std::int32_t permits) {
+  return std::to_string(count).append(count_infix).append(std::to_string(permits)).append("-").append(mutex_pattern);
 }
 
 bool is_waiter(std::string_view lock_name) { return demand_in(lock_name).has_value(); }
@@ -50,7 +50,7 @@ bool is_waiter(std::string_view lock_name) { return demand_in(lock_name).has_val
 std::string lease_stem(std::string uuid, std::string_view lock_name, std::int32_t permits) {
   const auto owner = owner_of(lock_name);
   if (uuid.size() == zkr::detail::uuid_layout::length) uuid.replace(0, owner.size(), owner);
-  return protected_name(uuid, (std::string(limit_prefix) + std::to_string(permits) + "-").append(lease_marker));
+  return protected_name(uuid, (std::string(limit_prefix) + std::to_string(permits) + "-").append(lease_pattern));
 }
 
 std::optional<std::int32_t> permits_in(std::string_view lease_name) {

@@ -17,8 +17,8 @@ namespace zkr::recipes::semaphore_room {
 inline constexpr std::size_t least_for_wake_up = 4;
 
 /// Returns the part after the UUID in the name of a waiter's lock znode, such as `1of10-lock-`.
-[[nodiscard]] std::string waiter_marker(std::size_t count, std::int32_t permits);
-/// Whether the name of a lock znode has a waiter_marker(). Those of try-locks, Curator and earlier releases have none.
+[[nodiscard]] std::string waiter_suffix(std::size_t count, std::int32_t permits);
+/// Whether the name of a lock znode has a waiter_suffix(). Those of try-locks, Curator and earlier releases have none.
 [[nodiscard]] bool is_waiter(std::string_view lock_name);
 /// Returns the name of a lease znode without its sequence number. It shows that the znode belongs to this lock znode.
 [[nodiscard]] std::string lease_stem(std::string uuid, std::string_view lock_name, std::int32_t permits);

@@ -8,13 +8,13 @@
 
 #include "recipes/common/bound_call.hpp"
 #include "recipes/common/campaign.hpp"
+#include "recipes/common/contenders/acquisitions.hpp"
+#include "recipes/common/contenders/contender_listing.hpp"
+#include "recipes/common/contenders/lock_patterns.hpp"
+#include "recipes/common/contenders/locking.hpp"
+#include "recipes/common/contenders/survey.hpp"
 #include "recipes/common/converted.hpp"
 #include "recipes/common/per_client.hpp"
-#include "recipes/common/queue/acquisitions.hpp"
-#include "recipes/common/queue/lock_markers.hpp"
-#include "recipes/common/queue/locking.hpp"
-#include "recipes/common/queue/queue_listing.hpp"
-#include "recipes/common/queue/survey.hpp"
 #include "recipes/semaphore/layout.hpp"
 #include "recipes/semaphore/room.hpp"
 #include "recipes/semaphore/semaphore_machine.hpp"
@@ -49,7 +49,7 @@ class wake_up_machine final : public settled_machine {
 void wake_up_machine::begin() {
   enter("finding_waiters");
   ask(list_children{semaphore_layout::locks_of(path())}, [this](settled<child_list> locks) {
-    if (locks) queue_ = sort_queue(locks->names, {std::string(mutex_marker)}).ordered;
+    if (locks) queue_ = sort_queue(locks->names, {std::string(mutex_pattern)}).ordered;
   });
   ask_behind(list_children{semaphore_layout::leases_of(path())}, &wake_up_machine::on_leases);
 }
@@ -91,9 +91,9 @@ namespace zkr {
 namespace {
 
 using recipes::maybe_permit;
-using recipes::queue_patience;
 using recipes::semaphore_machine;
 using recipes::start_permits;
+using recipes::wait_mode;
 
 constexpr std::string_view semaphore_name = "semaphore";
 
@@ -123,27 +123,27 @@ void read_permit_contenders(const operations& client, const semaphore_options& o
     return all;
   };
   recipes::start_survey(client, recipes::semaphore_layout::leases_of(options.path),
-                        {std::string(semaphore_machine::lease_marker)}, recipes::survey_scope::everybody,
+                        {std::string(semaphore_machine::lease_pattern)}, recipes::survey_scope::everybody,
                         recipes::converted<std::vector<participant>>(std::move(done), convert), std::move(wait));
 }
 
 }  // namespace
 
 void recipes::start_permits(const operations& client, const semaphore_options& at, std::int32_t count,
-                            queue_patience patience, handler<maybe_permit> done, call_options wait) {
+                            wait_mode if_blocked, handler<maybe_permit> done, call_options wait) {
   if (auto refusal = why_no_permits(client, at)) return done(*std::move(refusal));
   if (count < 1 || count > at.permits) {
     return done(error(errc::invalid_argument, semaphore_name, at.path,
                       "count: must be between 1 and the number of permits (" + std::to_string(at.permits) + "), not " +
                           std::to_string(count)));
   }
-  if (patience == queue_patience::once && !wait.timeout) wait.timeout = default_timeout;
+  if (if_blocked == wait_mode::try_once && !wait.timeout) wait.timeout = default_timeout;
   auto wake_up = [client, path = at.path](const emit_action& /*notice*/) {
     run_machine(client, std::make_unique<wake_up_machine>(path), [](const result<void>&) {},
                 {.timeout = default_timeout});
   };
   run_machine(
-      client, std::make_unique<semaphore_machine>(at, count, patience, per_client<local_queues>(client)),
+      client, std::make_unique<semaphore_machine>(at, count, if_blocked, per_client<local_queues>(client)),
       std::move(done), std::move(wait),
       [count](verdict end) { return end.held.valid() ? permit(std::move(end.held), count) : maybe_permit(); },
       std::move(wake_up));
@@ -154,22 +154,23 @@ semaphore::semaphore(operations client, semaphore_options options)
 
 result<permit> semaphore::acquire(call_options wait, std::int32_t count) {
   return recipes::block_on<permit>(client_, semaphore_name, [&](handler<permit> done) {
-    start_permits(client_, options_, count, queue_patience::wait, recipes::certainly(std::move(done)), std::move(wait));
+    start_permits(client_, options_, count, wait_mode::wait, recipes::unwrap_optional(std::move(done)),
+                  std::move(wait));
   });
 }
 
 void semaphore::async_acquire(handler<permit> done, call_options wait, std::int32_t count) {
-  start_permits(client_, options_, count, queue_patience::wait,
-                recipes::certainly<permit>(recipes::on_handlers(client_, std::move(done))), std::move(wait));
+  start_permits(client_, options_, count, wait_mode::wait,
+                recipes::unwrap_optional<permit>(recipes::on_handlers(client_, std::move(done))), std::move(wait));
 }
 
 result<maybe_permit> semaphore::try_acquire(call_options wait, std::int32_t count) {
-  return recipes::bind_call(start_permits, client_, options_, count, queue_patience::once)
+  return recipes::bind_call(start_permits, client_, options_, count, wait_mode::try_once)
       .block<maybe_permit>(semaphore_name, wait);
 }
 
 void semaphore::async_try_acquire(handler<maybe_permit> done, call_options wait, std::int32_t count) {
-  recipes::bind_call(start_permits, client_, options_, count, queue_patience::once).async(std::move(done), wait);
+  recipes::bind_call(start_permits, client_, options_, count, wait_mode::try_once).async(std::move(done), wait);
 }
 
 result<std::vector<lock_contender>> semaphore::contenders(call_options wait) {

@@ -12,19 +12,19 @@ namespace {
 
 constexpr std::string_view recipe_name = "semaphore";
 
-// The states that a semaphore adds to queue_state.
+// The states that a semaphore adds to contender_state.
 constexpr std::string_view taking_leases = "taking";
 constexpr std::string_view counting_leases = "counting";
 constexpr std::string_view watching_leases = "watching";
 
-queue_settings lock_queue(const semaphore_options& of, queue_patience patience, std::shared_ptr<local_queues> local) {
+contender_settings lock_queue(const semaphore_options& of, wait_mode if_blocked, std::shared_ptr<local_queues> local) {
   return {.recipe = recipe_name,
           .path = semaphore_layout::locks_of(of.path),
           .id = of.id,
           .acl = of.acl,
           .parent_acl = of.parent_acl,
-          .markers = {std::string(semaphore_machine::lock_marker)},
-          .patience = patience,
+          .patterns = {std::string(semaphore_machine::lock_pattern)},
+          .if_blocked = if_blocked,
           .temporary_path = of.temporary_path,
           .lists_up_to = static_cast<std::uint32_t>(of.permits),
           .local = std::move(local)};
@@ -32,17 +32,17 @@ queue_settings lock_queue(const semaphore_options& of, queue_patience patience, 
 
 }  // namespace
 
-semaphore_machine::semaphore_machine(const semaphore_options& options, std::int32_t count, queue_patience patience,
+semaphore_machine::semaphore_machine(const semaphore_options& options, std::int32_t count, wait_mode if_blocked,
                                      std::shared_ptr<local_queues> local)
-    : queue_machine(lock_queue(options, patience, std::move(local)), options.path),
+    : contender_machine(lock_queue(options, if_blocked, std::move(local)), options.path),
       permits_(options.permits),
       count_(static_cast<std::size_t>(count)),
       directory_(semaphore_layout::leases_of(options.path)) {}
 
 /// A try-lock is about to leave, so no permits are set aside for it.
-std::string semaphore_machine::own_marker() const {
-  if (settings().patience == queue_patience::once) return std::string(lock_marker);
-  return semaphore_room::waiter_marker(count_, permits_);
+std::string semaphore_machine::name_suffix() const {
+  if (settings().if_blocked == wait_mode::try_once) return std::string(lock_pattern);
+  return semaphore_room::waiter_suffix(count_, permits_);
 }
 
 void semaphore_machine::find_position(const std::vector<contender>& queue) {
@@ -53,8 +53,9 @@ void semaphore_machine::find_position(const std::vector<contender>& queue) {
   has_overtaken_ = false;
   overtaken_waiters_.clear();
   is_near_front_ = position < 2;
-  if (own == queue.end() || position == 0 || is_exhausted(own->sequence)) return queue_machine::find_position(queue);
-  if (settings().patience == queue_patience::wait) {
+  if (own == queue.end() || position == 0 || is_exhausted(own->sequence))
+    return contender_machine::find_position(queue);
+  if (settings().if_blocked == wait_mode::wait) {
     look_for_room({queue.begin(), std::next(own)});
   } else if (position + static_cast<std::ptrdiff_t>(count_) <= permits_) {
     // A try-lock does not wait for the internal lock, whose holder may be just another try-lock. Its leases decide.
@@ -63,7 +64,7 @@ void semaphore_machine::find_position(const std::vector<contender>& queue) {
                  [](const contender& one) { return semaphore_room::is_waiter(one.name); });
     return on_turn();
   }
-  queue_machine::find_position(queue);
+  contender_machine::find_position(queue);
 }
 
 /// Goes ahead without the internal lock if there is room for all earlier contenders too. We wait in the queue
@@ -75,7 +76,8 @@ void semaphore_machine::look_for_room(std::span<const contender> up_to_ours) {
   }
   const auto queue = std::make_shared<const std::vector<contender>>(up_to_ours.begin(), up_to_ours.end());
   request_leases(lasting::session, [this, queue](settled<child_list> leases) {
-    const bool queues = is_in(queue_state::listing) || is_in(queue_state::arming) || is_in(queue_state::waiting);
+    const bool queues =
+        is_in(contender_state::listing) || is_in(contender_state::arming) || is_in(contender_state::waiting);
     if (!queues || !own_ || node_name(own_->path) != queue->back().name) return;
     // A missing directory has no leases, and the empty list has been counted above.
     has_overtaken_ =
@@ -86,7 +88,7 @@ void semaphore_machine::look_for_room(std::span<const contender> up_to_ours) {
 }
 
 /// Lists the leases. Many contenders of one client may do that at once, and then share a listing as they do for the queue
-/// (see queue_machine::request_listing()).
+/// (see contender_machine::request_listing()).
 void semaphore_machine::request_leases(lasting how_long, const leases_reaction& then, const shared_leases* outdated) {
   const auto send = [this, how_long](auto what, auto on_reply) {
     if (how_long == lasting::state) return ask(std::move(what), std::move(on_reply));
@@ -135,9 +137,9 @@ void semaphore_machine::on_lease(settled<created> made) {
   if (!made) return leave_with(made.error());
   leases_.emplace(made->path, made->stat.czxid);
   if (made->stat.ephemeral_owner != session_id()) return on_turn();
-  const auto sequence = parse_sequence(node_name(made->path), lease_marker);
+  const auto sequence = parse_sequence(node_name(made->path), lease_pattern);
   if (sequence && is_exhausted(*sequence)) return leave_with(counter_exhausted(directory_));
-  watch_counter(made->path, lease_marker);
+  watch_counter(made->path, lease_pattern);
   if (leases_.size() < count_) return;
   if (lists_after_creates_) return list_leases();
   go_on(counting_leases);
@@ -168,7 +170,7 @@ void semaphore_machine::watch_leases() {
 bool semaphore_machine::has_to_wait(settled<child_list> children) {
   const auto place = children ? place_among(*children) : 0;
   const auto unnumbered = std::find_if(leases_.begin(), leases_.end(), [](const auto& one) {
-    return !parse_sequence(node_name(one.first), lease_marker);
+    return !parse_sequence(node_name(one.first), lease_pattern);
   });
   if (!children && !children.is(errc::no_node)) {
     leave_with(children.error());
@@ -185,9 +187,9 @@ bool semaphore_machine::has_to_wait(settled<child_list> children) {
                                                   [](const auto& a, const auto& b) { return a.second < b.second; });
     ask_for_grant({last, czxid, last, any_version});
     wake_others_if_due(limit - std::ssize(children->names));
-  } else if (settings().patience == queue_patience::once) {
+  } else if (settings().if_blocked == wait_mode::try_once) {
     // A contender that we have overtaken may be a try-lock too, whose leases are about to go.
-    const auto sequence = parse_sequence(node_name(leases_.begin()->first), lease_marker).value_or(0);
+    const auto sequence = parse_sequence(node_name(leases_.begin()->first), lease_pattern).value_or(0);
     const auto blockers = static_cast<std::size_t>(std::max(place - limit, 1));
     const bool lists_again = has_overtaken_ && lease_tries_.allows_another(blockers, sequence);
     lists_again ? list_leases() : decline();
@@ -199,7 +201,7 @@ bool semaphore_machine::has_to_wait(settled<child_list> children) {
 
 /// Returns the position of our last lease, counted from 1, or 0 if one of our leases is missing.
 std::int32_t semaphore_machine::place_among(const child_list& children) {
-  auto all = sort_contenders(children.names, {std::string(lease_marker)});
+  auto all = sort_contenders(children.names, {std::string(lease_pattern)});
   auto before_or_ours = static_cast<std::int32_t>(all.unknown.size());  // Their creators may count them as leases too.
   constexpr auto meaning = "the znode's name is not that of a lease; the znode uses up one permit and is not deleted";
   for (auto& one : no_leases_.news(std::move(all.unknown), recipe_name, directory_, meaning)) report(std::move(one));
@@ -209,7 +211,7 @@ std::int32_t semaphore_machine::place_among(const child_list& children) {
   for (const auto& one : all.ordered) {
     auto path = join_path(directory_, one.name);
     const bool known = leases_.contains(path);
-    if (!known && stems_.contains(one.name.substr(0, one.name.rfind(lease_marker) + lease_marker.size()))) {
+    if (!known && stems_.contains(one.name.substr(0, one.name.rfind(lease_pattern) + lease_pattern.size()))) {
       discard(std::move(path));  // A create whose reply was lost has been applied after all.
       continue;
     }
@@ -225,7 +227,7 @@ std::int32_t semaphore_machine::lowest_limit(const child_list& children) {
   auto lowest = permits_;
   for (const auto& name : children.names) {
     const auto theirs = semaphore_room::permits_in(name).value_or(permits_);
-    if (theirs == permits_ || !sequence_before(parse_sequence(name, lease_marker).value_or(newest), newest)) continue;
+    if (theirs == permits_ || !sequence_before(parse_sequence(name, lease_pattern).value_or(newest), newest)) continue;
     lowest = std::min(lowest, theirs);
     const auto both =
         "this process uses " + std::to_string(permits_) + ", but another one uses " + std::to_string(theirs);
@@ -239,7 +241,7 @@ std::int32_t semaphore_machine::lowest_limit(const child_list& children) {
 std::int32_t semaphore_machine::newest_sequence() const {
   std::int32_t newest = 0;
   for (const auto& one : leases_)
-    newest = std::max(newest, parse_sequence(node_name(one.first), lease_marker).value_or(0));
+    newest = std::max(newest, parse_sequence(node_name(one.first), lease_pattern).value_or(0));
   return newest;
 }
 
@@ -248,7 +250,7 @@ bool semaphore_machine::leaves_room_for_overtaken(const child_list& children) co
   if (overtaken_waiters_.empty()) return true;
   auto leases = children.names;
   std::erase_if(leases, [newest = newest_sequence()](const std::string& name) {
-    return sequence_before(newest, parse_sequence(name, lease_marker).value_or(newest));
+    return sequence_before(newest, parse_sequence(name, lease_pattern).value_or(newest));
   });
   return semaphore_room::count_fitting(overtaken_waiters_, leases) == overtaken_waiters_.size();
 }
@@ -264,13 +266,13 @@ void semaphore_machine::wake_others_if_due(std::ptrdiff_t free_permits) {
 /// No watch reports the leases that a restore has removed.
 void semaphore_machine::on_reconnected() {
   if (is_in(watching_leases)) return list_leases();
-  queue_machine::on_reconnected();
+  contender_machine::on_reconnected();
 }
 
 void semaphore_machine::check_turn() {
   ask_lasting(list_children{directory_}, [this](settled<child_list> children) {
     if (!children || !has_turn()) return;
-    const auto all = sort_contenders(children->names, {std::string(lease_marker)}).ordered;
+    const auto all = sort_contenders(children->names, {std::string(lease_pattern)}).ordered;
     const auto is_ours = [this](const contender& one) { return leases_.contains(join_path(directory_, one.name)); };
     const auto place = all.rend() - std::find_if(all.rbegin(), all.rend(), is_ours);
     if (place > lowest_limit(*children)) lose_turn();
@@ -287,7 +289,7 @@ void semaphore_machine::on_grant_ended() { is_over() ? leave() : on_turn(); }
 
 void semaphore_machine::withdraw() {
   give_leases_back();
-  queue_machine::withdraw();
+  contender_machine::withdraw();
 }
 
 void semaphore_machine::give_leases_back() {

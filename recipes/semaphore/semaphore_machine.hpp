@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
+#include "recipes/common/contenders/contender_machine.hpp"
+#include "recipes/common/contenders/lock_patterns.hpp"
 #include "recipes/common/name_reports.hpp"
-#include "recipes/common/queue/lock_markers.hpp"
-#include "recipes/common/queue/queue_machine.hpp"
 #include "zkrecipes/recipes/semaphore.hpp"
 
 namespace zkr::recipes {
@@ -18,20 +18,20 @@ namespace zkr::recipes {
 /// One acquisition of permits. It queues for the semaphore's internal lock, and creates its lease znodes when it has that
 /// lock, or when there is room for all earlier waiters too. It emits emit_notice to ask for a wake_up_machine.
 /// PROTOCOL.md has the table that this class follows.
-class semaphore_machine final : public queue_machine {
+class semaphore_machine final : public contender_machine {
  public:
   /// The text before the sequence number in the two directories, as in Curator's InterProcessSemaphoreV2.
-  static constexpr std::string_view lock_marker = "lock-";
-  static constexpr std::string_view lease_marker = recipes::lease_marker;
+  static constexpr std::string_view lock_pattern = "lock-";
+  static constexpr std::string_view lease_pattern = recipes::lease_pattern;
 
   /// @param count  1 to options.permits.
-  semaphore_machine(const semaphore_options& options, std::int32_t count, queue_patience patience,
+  semaphore_machine(const semaphore_options& options, std::int32_t count, wait_mode if_blocked,
                     std::shared_ptr<local_queues> local = nullptr);
 
  private:
   using leases_reaction = std::function<void(settled<child_list>)>;
 
-  [[nodiscard]] std::string own_marker() const override;
+  [[nodiscard]] std::string name_suffix() const override;
   void find_position(const std::vector<contender>& queue) override;
   void on_watched_written() override { list(); }
   void on_turn() override;

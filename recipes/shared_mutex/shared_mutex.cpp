@@ -2,9 +2,9 @@
 
 #include "recipes/common/bound_call.hpp"
 #include "recipes/common/campaign.hpp"
+#include "recipes/common/contenders/acquisitions.hpp"
+#include "recipes/common/contenders/locking.hpp"
 #include "recipes/common/converted.hpp"
-#include "recipes/common/queue/acquisitions.hpp"
-#include "recipes/common/queue/locking.hpp"
 #include "recipes/shared_mutex/shared_mutex_queue.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
@@ -16,8 +16,8 @@ constexpr std::string_view downgrade_name = "downgrade";
 
 bool is_of(const shared_mutex_options& mutex, const held_lock& lock) {
   const auto name = node_name(lock.path());
-  return parent_path(lock.path()) == mutex.path && (recipes::parse_sequence(name, recipes::writer_marker) ||
-                                                    recipes::parse_sequence(name, recipes::reader_marker));
+  return parent_path(lock.path()) == mutex.path && (recipes::parse_sequence(name, recipes::writer_pattern) ||
+                                                    recipes::parse_sequence(name, recipes::reader_pattern));
 }
 
 void start_downgrade(const operations& client, const shared_mutex_options& mutex, const held_lock& lock,
@@ -38,8 +38,8 @@ void read_readers_and_writers(const operations& client, const shared_mutex_optio
     bool writer_before = false;
     for (auto& one : all) {
       const auto name = node_name(one.path);
-      one.shared = recipes::parse_sequence(name, recipes::reader_marker) ||
-                   recipes::parse_sequence(name, recipes::kazoos_reader_marker);
+      one.shared = recipes::parse_sequence(name, recipes::reader_pattern) ||
+                   recipes::parse_sequence(name, recipes::kazoo_reader_pattern);
       if (one.shared) one.holds = !writer_before;
       writer_before = writer_before || !one.shared;
     }
@@ -114,14 +114,14 @@ void shared_mutex::async_contenders(handler<std::vector<lock_contender>> done, c
 
 namespace recipes {
 
-void start_writer(const operations& client, const shared_mutex_options& at, queue_patience patience,
+void start_writer(const operations& client, const shared_mutex_options& at, wait_mode if_blocked,
                   handler<maybe_lock> done, call_options wait) {
-  start_acquisition(client, shared_mutex_queue(at, lock_mode::exclusive), patience, std::move(done), std::move(wait));
+  start_acquisition(client, shared_mutex_queue(at, lock_mode::exclusive), if_blocked, std::move(done), std::move(wait));
 }
 
-void start_reader(const operations& client, const shared_mutex_options& at, queue_patience patience,
+void start_reader(const operations& client, const shared_mutex_options& at, wait_mode if_blocked,
                   handler<maybe_lock> done, call_options wait) {
-  start_acquisition(client, shared_mutex_queue(at, lock_mode::shared), patience, std::move(done), std::move(wait));
+  start_acquisition(client, shared_mutex_queue(at, lock_mode::shared), if_blocked, std::move(done), std::move(wait));
 }
 
 }  // namespace recipes

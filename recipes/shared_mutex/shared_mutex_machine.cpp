@@ -7,7 +7,7 @@
 namespace zkr::recipes {
 
 std::string shared_mutex_machine::own_uuid() const {
-  return own_marker() == writer_marker ? announcing_uuid() : uuid();
+  return name_suffix() == writer_pattern ? announcing_uuid() : uuid();
 }
 
 /// One transaction replaces the writer's znode with a reader's that has the same sequence number. No other client can
@@ -18,9 +18,9 @@ void shared_mutex_machine::on_downgrade() {
     return act(emit_action{.what = emit_downgraded, .problem = error(errc::ownership_lost, "downgrade", path())});
   }
   std::string name(node_name(own_->path));
-  const auto marker = name.rfind(writer_marker);
-  if (marker == std::string::npos) return act(emit_action{.what = emit_downgraded});
-  reader_ = join_path(path(), name.replace(marker, writer_marker.size(), reader_marker));
+  const auto pattern_at = name.rfind(writer_pattern);
+  if (pattern_at == std::string::npos) return act(emit_action{.what = emit_downgraded});
+  reader_ = join_path(path(), name.replace(pattern_at, writer_pattern.size(), reader_pattern));
   enter("downgrading");
   act(suspend_check{});
   transaction writes;
@@ -48,11 +48,11 @@ void shared_mutex_machine::on_changed(settled<committed> changed) {
 
 // During a downgrade, wait for its reply, which shows which of the two znodes to delete.
 void shared_mutex_machine::on_cancel() {
-  if (reader_.empty()) queue_machine::on_cancel();
+  if (reader_.empty()) contender_machine::on_cancel();
 }
 
 void shared_mutex_machine::on_grant_ended() {
-  if (reader_.empty()) queue_machine::on_grant_ended();
+  if (reader_.empty()) contender_machine::on_grant_ended();
 }
 
 }  // namespace zkr::recipes

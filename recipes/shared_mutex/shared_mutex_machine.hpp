@@ -3,16 +3,16 @@
 #include <string>
 #include <string_view>
 
-#include "recipes/common/queue/lock_markers.hpp"
-#include "recipes/common/queue/queue_machine.hpp"
+#include "recipes/common/contenders/contender_machine.hpp"
+#include "recipes/common/contenders/lock_patterns.hpp"
 
 namespace zkr::recipes {
 
-/// One contender of a shared mutex. It adds to queue_machine the downgrade from a write lock to a read lock.
+/// One contender of a shared mutex. It adds to contender_machine the downgrade from a write lock to a read lock.
 /// PROTOCOL.md has the state table.
-class shared_mutex_machine final : public queue_machine {
+class shared_mutex_machine final : public contender_machine {
  public:
-  using queue_machine::queue_machine;
+  using contender_machine::contender_machine;
 
  private:
   [[nodiscard]] std::string own_uuid() const override;

@@ -8,7 +8,7 @@ target_sources(
     head_claims.cpp
     inspection.cpp
     layout.cpp
-    line_machine.cpp
+    waiting_list_machine.cpp
     offers.cpp
     producer_machine.cpp
     queue_service.cpp
@@ -17,7 +17,7 @@ target_sources(
     sweeper_machine.cpp
     task_machine.cpp
     work_queue.cpp
-    worker_line.cpp
+    waiting_worker.cpp
     worker_machine.cpp
     worker_registration.cpp)
 

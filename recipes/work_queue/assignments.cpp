@@ -11,8 +11,8 @@ constexpr std::size_t most_tasks_in_a_round = 1000;
 
 /// Takes the next task from the head. A last attempt ends the round, because only a worker itself knows whether it
 /// should take one.
-std::optional<entry> next_assignable(head& first, std::int64_t end, const work_queue_options& options) {
-  if (first.retries.empty()) return first.next < end ? std::optional(entry{first.next++, 0}) : std::nullopt;
+std::optional<task_ref> next_assignable(head& first, std::int64_t end, const work_queue_options& options) {
+  if (first.retries.empty()) return first.next < end ? std::optional(task_ref{first.next++, 0}) : std::nullopt;
   const auto retry = first.retries.front();
   if (needs_last_attempt(retry, options)) return std::nullopt;
   first.retries.erase(first.retries.begin());
@@ -32,8 +32,8 @@ std::string_view take_note(std::string_view& notes) {
 }  // namespace
 
 // Once the sequence counter of `workers` has overflowed, a number can have a minus sign, which would change the order
-// of the line.
-std::string place_name::prefix() const {
+// of the waiting list.
+std::string entry_name::prefix() const {
   const std::string key(worker_key(worker));
   const auto number = worker.substr(key.size() + 1);
   const auto own = key + '.' + std::to_string(serial);
@@ -41,28 +41,28 @@ std::string place_name::prefix() const {
   return wanted != 0 && is_plain ? own + '.' + std::to_string(wanted) + '.' + number + '-' : own + '-';
 }
 
-std::optional<place_name> place_name::parse(std::string_view name) {
+std::optional<entry_name> entry_name::parse(std::string_view name) {
   const auto key = name.substr(0, name.find('.'));
   const auto numbers = numbers_in(name.substr(key.size()));
   if (numbers.size() != 4) return std::nullopt;
-  place_name found{std::string(key).append(1, '-').append(name.substr(name.rfind('.') + 1, sequence_digits)),
+  entry_name found{std::string(key).append(1, '-').append(name.substr(name.rfind('.') + 1, sequence_digits)),
                    static_cast<std::uint64_t>(numbers[0]), static_cast<std::size_t>(numbers[1])};
   if (!name.starts_with(found.prefix())) return std::nullopt;
   return found;
 }
 
-std::vector<assignment> assign_tasks(const queue_setup& setup, const std::vector<std::string>& line,
+std::vector<assignment> assign_tasks(const queue_setup& setup, const std::vector<std::string>& waiting_list,
                                      std::size_t position, head& first, std::int64_t end, std::size_t claims) {
   std::vector<assignment> all;
   const auto most = most_sharing(setup.create_bytes + 2 * setup.remove_bytes, most_tasks_in_a_round);
-  for (std::size_t i = 1, count = claims; i < line.size(); ++i) {
-    const auto place = place_name::parse(line[i]);
-    if (i == position || !place) continue;
-    assignment one{setup.at.idle + '/' + line[i], setup.at.workers + '/' + place->worker, {}};
-    for (; one.tasks.size() < place->wanted && count < most; ++count) {
+  for (std::size_t i = 1, count = claims; i < waiting_list.size(); ++i) {
+    const auto entry = entry_name::parse(waiting_list[i]);
+    if (i == position || !entry) continue;
+    assignment one{setup.at.idle + '/' + waiting_list[i], setup.at.workers + '/' + entry->worker, {}};
+    for (; one.tasks.size() < entry->wanted && count < most; ++count) {
       const auto task = next_assignable(first, end, setup.options);
       if (!task) break;
-      one.tasks.push_back({*task, std::string(worker_key(place->worker)), place->serial});
+      one.tasks.push_back({*task, std::string(worker_key(entry->worker)), entry->serial});
     }
     if (one.tasks.empty()) break;
     all.push_back(std::move(one));
@@ -75,7 +75,7 @@ std::vector<assignment> assign_tasks(const queue_setup& setup, const std::vector
 void add_assignments(transaction& writes, const queue_setup& setup, const std::vector<assignment>& all) {
   for (auto one = all.rbegin(); one != all.rend(); ++one) {
     writes.check(one->worker);
-    writes.remove(one->place);
+    writes.remove(one->entry);
     for (const auto& task : one->tasks)
       writes.create(setup.at.taken + '/' + task.text(), {}, {.acl = setup.options.acl});
   }
@@ -89,7 +89,7 @@ std::string add_notes(const std::vector<assignment>& round, std::string_view ear
     notes += *owners.insert(note_owner(one.worker)).first + std::to_string(one.tasks.front().serial);
     for (auto run = one.tasks.begin(), next = run; run != one.tasks.end(); run = next) {
       const auto [id, attempts] = run->task;
-      while (next != one.tasks.end() && next->task == entry{id + (next - run), attempts}) ++next;
+      while (next != one.tasks.end() && next->task == task_ref{id + (next - run), attempts}) ++next;
       notes += ',' + std::to_string(id) + ':' + std::to_string(attempts) + ':' + std::to_string(next - run);
     }
     notes += ' ';

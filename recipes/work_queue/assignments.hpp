@@ -8,39 +8,39 @@
 
 #include "recipes/work_queue/task_machine.hpp"
 
-// The line of idle workers. A *place* is a worker's entry in it. PROTOCOL.md describes the znodes.
+// The waiting list of idle workers. PROTOCOL.md describes the znodes.
 namespace zkr::recipes::tasks {
 
 /// The name of a child of `idle`, without its sequence number.
-struct place_name {
+struct entry_name {
   std::string worker;  ///< The name of the owner's znode in `workers`.
   std::uint64_t serial = 0;
   std::size_t wanted = 0;  ///< How many tasks others may assign to it.
 
   [[nodiscard]] std::string prefix() const;
-  /// Returns nothing for a place that takes no assignments.
-  [[nodiscard]] static std::optional<place_name> parse(std::string_view name);
+  /// Returns nothing for an entry that takes no assignments.
+  [[nodiscard]] static std::optional<entry_name> parse(std::string_view name);
 };
 
-/// An assignment has the even serial of its place, and a claim has an odd one. That does not hold for workers of earlier releases.
+/// An assignment has the even serial of its entry, and a claim has an odd one. That does not hold for workers of earlier releases.
 [[nodiscard]] inline bool is_assignment(const claim_name& own) { return own.serial % 2 == 0; }
 
-/// The tasks that are reserved for one place. Their names count only the earlier attempts.
+/// The tasks that are reserved for one entry. Their names count only the earlier attempts.
 struct assignment {
-  std::string place;   ///< The place's path.
+  std::string entry;   ///< The entry's path.
   std::string worker;  ///< The path of its owner's znode.
   std::vector<claim_name> tasks;
 };
 
-/// Assigns tasks to the places of a line, and advances the head past them. It skips the caller's own place at
-/// `position`, and the first place, whose worker may be paused.
+/// Assigns tasks to the entries of a waiting list, and advances the head past them. It skips the caller's own entry at
+/// `position`, and the first entry, whose worker may be paused.
 /// @param end The tail.
 /// @param claims How many claims share the transaction.
-[[nodiscard]] std::vector<assignment> assign_tasks(const queue_setup& setup, const std::vector<std::string>& line,
-                                                   std::size_t position, head& first, std::int64_t end,
-                                                   std::size_t claims);
+[[nodiscard]] std::vector<assignment> assign_tasks(const queue_setup& setup,
+                                                   const std::vector<std::string>& waiting_list, std::size_t position,
+                                                   head& first, std::int64_t end, std::size_t claims);
 
-/// Adds the writes that create the assignments and delete their places.
+/// Adds the writes that create the assignments and delete their entries.
 void add_assignments(transaction& writes, const queue_setup& setup, const std::vector<assignment>& all);
 
 // A listing of `taken` grows with the tasks that all workers hold. If they hold many, the data of `workers` therefore
@@ -50,7 +50,7 @@ void add_assignments(transaction& writes, const queue_setup& setup, const std::v
 [[nodiscard]] inline bool needs_notes(std::size_t taken_count) { return taken_count > 100; }
 /// Returns the notes of a round, followed by as many of the other workers' `earlier` notes as fit.
 [[nodiscard]] std::string add_notes(const std::vector<assignment>& round, std::string_view earlier);
-/// Returns the assignments of a place, if they have a note.
+/// Returns the assignments of an entry, if they have a note.
 /// @param worker The name of the owner's znode.
 [[nodiscard]] std::vector<claim_name> find_note(std::string_view notes, std::string_view worker, std::uint64_t serial);
 

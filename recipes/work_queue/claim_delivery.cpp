@@ -17,7 +17,7 @@ void claim_delivery::plan_claims() {
   serial_ += 2;
 }
 
-void claim_delivery::add_claim(entry task) {
+void claim_delivery::add_claim(task_ref task) {
   claims_.emplace_back().name = {{task.id, task.attempts + 1}, key(), serial_ - 1};
 }
 
@@ -70,8 +70,8 @@ void claim_delivery::read_tasks(std::int64_t token, const leader_clock& clock) {
   repaired_ = false;
   note_room();
   follow(assigned_);
-  forget_place();  // The transaction has deleted it.
-  leave_line();
+  forget_entry();  // The transaction has deleted it.
+  leave_waiting_list();
   unread_ = 0;
   auto known = std::exchange(read_ahead_, {});
   for (std::size_t i = 0; i < claims_.size(); ++i) {

@@ -21,7 +21,7 @@ class claim_delivery : public worker_registration {
 
   /// Starts an empty set of claims.
   void plan_claims();
-  void add_claim(entry task);
+  void add_claim(task_ref task);
   [[nodiscard]] std::size_t claim_count() const { return claims_.size(); }
   [[nodiscard]] std::string first_claim() const { return path_of(claims_.front()); }
   /// Adds the creation of the claims to the transaction that is about to be sent.

@@ -8,7 +8,7 @@ namespace {
 
 constexpr duration probe_interval = std::chrono::seconds(1);
 // The worker with the fewest failures stops waiting first.
-constexpr duration patience_per_failure = std::chrono::milliseconds(500);
+constexpr duration timeout_per_failure = std::chrono::milliseconds(500);
 constexpr std::int64_t most_counted_failures = 10;
 /// After a shorter time without retries for others, the wait for them continues instead of starting again.
 constexpr duration shortest_break = std::chrono::seconds(1);
@@ -21,21 +21,21 @@ void failure_record::note_finish() {
   has_finished_ = true;
 }
 
-void failure_record::note_failure(const entry& task, time_point now) {
+void failure_record::note_failure(const task_ref& task, time_point now) {
   ++failures_;
   failed_at_ = now;
   if (task.attempts == max_attempts_ - 1) next_is_last_.insert(task.id);
   if (next_is_last_.size() > most_remembered_tasks) next_is_last_.erase(next_is_last_.begin());
 }
 
-bool failure_record::is_for_others(const entry& retry) const {
+bool failure_record::is_for_others(const task_ref& retry) const {
   if (retry.attempts == 0) return false;
   const auto left = max_attempts_ - retry.attempts;
   if (left > 1) return failures_ >= left;
   return failures_ > 0 || !has_finished_ || next_is_last_.contains(retry.id);
 }
 
-bool failure_record::may_probe(const entry& retry, time_point now) const {
+bool failure_record::may_probe(const task_ref& retry, time_point now) const {
   return max_attempts_ - retry.attempts > 1 && now - probe_interval >= failed_at_;
 }
 
@@ -43,7 +43,8 @@ bool failure_record::waits_for_others(const head& seen, const sighting& others, 
   const bool others_finish = std::exchange(tasks_gone_, others.tasks_gone) != others.tasks_gone && failures_ > 0;
   const bool had_break = none_since_ && now - *none_since_ >= shortest_break;
   if (others.others_hold_claims || others_finish || had_break) quiet_since_.reset();
-  if (std::none_of(seen.retries.begin(), seen.retries.end(), [this](const entry& one) { return is_for_others(one); })) {
+  if (std::none_of(seen.retries.begin(), seen.retries.end(),
+                   [this](const task_ref& one) { return is_for_others(one); })) {
     if (!none_since_) none_since_ = now;
     return false;
   }
@@ -51,8 +52,8 @@ bool failure_record::waits_for_others(const head& seen, const sighting& others, 
   if (!quiet_since_) quiet_since_ = now;
   // A worker that only tries may be gone after this one call, so it must not have to wait in an idle queue.
   const auto least = only_tries && failed_at_ == time_point::min() ? 0 : 1;
-  const auto patience = patience_per_failure * std::clamp<std::int64_t>(failures_, least, most_counted_failures);
-  return others.others_hold_claims || now - *quiet_since_ < patience;
+  const auto timeout = timeout_per_failure * std::clamp<std::int64_t>(failures_, least, most_counted_failures);
+  return others.others_hold_claims || now - *quiet_since_ < timeout;
 }
 
 }  // namespace zkr::recipes::tasks

@@ -23,13 +23,13 @@ class failure_record {
 
   void note_finish();
   /// @param task Includes the attempt that has failed.
-  void note_failure(const entry& task, time_point now);
+  void note_failure(const task_ref& task, time_point now);
 
   [[nodiscard]] bool has_failed_latest() const noexcept { return failures_ > 0; }
   /// Returns true if this worker should not take a retry while other workers may want it.
-  [[nodiscard]] bool is_for_others(const entry& retry) const;
+  [[nodiscard]] bool is_for_others(const task_ref& retry) const;
   /// Returns true if the worker may take one such retry anyway, to find out whether it has recovered.
-  [[nodiscard]] bool may_probe(const entry& retry, time_point now) const;
+  [[nodiscard]] bool may_probe(const task_ref& retry, time_point now) const;
   /// Records a read of the head. Returns true if the head has a retry that is left to other workers, and they may still
   /// take it.
   /// @param only_tries Whether one of the worker's calls does not wait for a task.

@@ -5,7 +5,7 @@
 
 namespace zkr::recipes::tasks {
 
-bool head_claims::all_wait() const {
+bool head_claims::all_calls_wait() const {
   return std::all_of(waiting_.begin(), waiting_.end(), [](const auto& call) { return call->waits; });
 }
 
@@ -16,12 +16,12 @@ void head_claims::look(bool watch) {
   for (const auto& call : waiting_) call->in_flight = true;
   if (!watch && can_claim_without_look()) {
     take_from(*std::exchange(known_, std::nullopt), false);
-    return check_line();
+    return check_waiting_list();
   }
   read_on_ = connection();
-  if (place_.empty()) check_line();
-  const bool may_serve = !watch && turn_ != turn::waiting && !is_heir_;
-  if (may_serve && line_.empty()) list_line();
+  if (entry_.empty()) check_waiting_list();
+  const bool may_serve = !watch && turn_ != turn::waiting && !was_promoted_;
+  if (may_serve && waiting_list_.empty()) read_waiting_list();
   saw_nothing_ = true;  // until a watch fires, or the replies show otherwise
   read_end(0, watch, [this](settled<node> found) { head_ = found ? result<node>(*found) : found.error(); });
   if (may_serve && needs_notes(taken_count_)) {
@@ -30,10 +30,11 @@ void head_claims::look(bool watch) {
   read_end(1, watch, &head_claims::on_ends);
 }
 
-/// Checks whether the line is long. The read is batched with its neighbours into one request.
-void head_claims::check_line() {
-  ask(read_node{.path = at().idle, .is_small = true},
-      [this](settled<node> line) { is_crowded_ = line && std::cmp_greater_equal(line->stat.num_children, crowd); });
+/// Checks whether the waiting list is long. The read is batched with its neighbours into one request.
+void head_claims::check_waiting_list() {
+  ask(read_node{.path = at().idle, .is_small = true}, [this](settled<node> waiting_list) {
+    is_crowded_ = waiting_list && std::cmp_greater_equal(waiting_list->stat.num_children, crowd);
+  });
 }
 
 /// With a backlog and no competitor, reading the head would only show this worker's own write. It is always read if it
@@ -62,7 +63,7 @@ void head_claims::on_ends(settled<node> tail_node) {
     const auto why = head_ ? tail_node.error() : head_.error();
     watches_ = {};
     is_crowded_ = false;
-    leave_line();
+    leave_waiting_list();
     return why.code() == errc::no_node ? repair_queue(why.path()) : fail_calls(why);
   }
   const auto first = head::parse(head_->data);
@@ -75,7 +76,7 @@ void head_claims::on_ends(settled<node> tail_node) {
   warn_of_counter(at().tasks, tail_node->stat);
   const failure_record::sighting others{taken_count_ > shared_->attended.size() - shared_->giving_up,
                                         end->next - 1 - tail_node->stat.num_children};
-  if (!shared_->failures.waits_for_others(*first, others, !all_wait(), now())) return take_from(seen_, false);
+  if (!shared_->failures.waits_for_others(*first, others, !all_calls_wait(), now())) return take_from(seen_, false);
   ask(check_exists{at().workers},
       [this, ends = seen_](settled<stat_t> workers) { take_from(ends, workers && workers->num_children > 1); });
 }
@@ -94,8 +95,8 @@ void head_claims::take_from(queue_ends ends, bool defers) {
   if (setup_->is_closed()) return fail_calls(own_error(errc::closed));
   choose(ends, defers);
   const bool has_claims = claim_count() != 0;
-  const bool must_join = has_claims && place_.empty() && is_crowded_ && all_wait();
-  const bool must_list = has_claims && ends.has_ready_task() && std::exchange(is_heir_, false);
+  const bool must_join = has_claims && entry_.empty() && is_crowded_ && all_calls_wait();
+  const bool must_list = has_claims && ends.has_ready_task() && std::exchange(was_promoted_, false);
   if (!is_still_on(read_on_) || turn_ == turn::gone || must_join || must_list) {
     saw_nothing_ = false;
     return step_done();
@@ -125,9 +126,9 @@ void head_claims::choose(queue_ends& ends, bool defers) {
 
 void head_claims::on_nothing_ready(bool defers) {
   constexpr duration poll_interval = std::chrono::milliseconds(250);
-  line_.clear();  // It will be stale when a task arrives.
+  waiting_list_.clear();  // It will be stale when a task arrives.
   note_room();
-  if (defers) leave_line();  // As the first in line, this worker would keep the others from the retries.
+  if (defers) leave_waiting_list();  // As the first waiter, this worker would keep the others from the retries.
   if (defers && !std::exchange(defers_retries_, true)) {
     after(poll_interval, [this] {
       defers_retries_ = false;
@@ -151,19 +152,20 @@ void head_claims::on_nothing_ready(bool defers) {
 
 // ---- claiming ----
 
-/// The transaction deletes this worker's place, so it fails if another worker has served that place.
+/// The transaction deletes this worker's entry, so it fails if another worker has served that entry.
 void head_claims::claim(queue_ends advanced) {
   go_on("claiming");
   saw_nothing_ = false;
   const bool may_serve = turn_ != turn::waiting && !serves_alone_;
-  if (may_serve) assigned_ = assign_tasks(*setup_, line_, position_, advanced.first, advanced.end, claim_count());
+  if (may_serve)
+    assigned_ = assign_tasks(*setup_, waiting_list_, position_, advanced.first, advanced.end, claim_count());
   transaction writes;
   // The worker's znode predates the read of the head, so this proves that the queue was not recreated.
   writes.check(worker_path());
   const auto head_result = set_at(writes, at().taken, advanced.first.text(), advanced.version);
   create_claims(writes);
-  const bool serves_line = may_serve && serve_line(writes);
-  if (!place_.empty()) writes.remove(place_);
+  const bool serves_waiters = may_serve && serve_waiters(writes);
+  if (!entry_.empty()) writes.remove(entry_);
   const auto version = std::exchange(advanced.version, version_after(advanced.version));
   known_ = std::move(advanced);
   const auto on_written = [this, head_result](settled<committed> results) {
@@ -179,33 +181,34 @@ void head_claims::claim(queue_ends advanced) {
              });
   // Read many tasks ahead only without a competitor, which could make the claim fail.
   read_ahead(claim_count() == 1 || !has_competitor_ ? claim_count() : 0,
-             [this, serves_line](const error& why) { on_claim_failed(why, serves_line); });
+             [this, serves_waiters](const error& why) { on_claim_failed(why, serves_waiters); });
 }
 
 /// Adds the writes that concern other workers. Returns false if there are none.
-bool head_claims::serve_line(transaction& writes) const {
+bool head_claims::serve_waiters(transaction& writes) const {
   const auto before = writes.operations().size();
   add_assignments(writes, *setup_, assigned_);
   if (!assigned_.empty() && needs_notes(taken_count_)) writes.set(at().workers, add_notes(assigned_, notes_));
-  // The first in line has stalled. If it is alive, it finds its place gone and joins again.
-  if (turn_ == turn::late && !line_.empty() && position_ != 0) writes.remove(at().idle + '/' + line_.front());
-  // The successor's watch reports this write instead of the deletion, which saves it a listing of a long line.
-  if (turn_ == turn::first && assigned_.empty() && is_crowded_) writes.set(place_, {});
+  // The first waiter has stalled. If it is alive, it finds its entry gone and joins again.
+  if (turn_ == turn::late && !waiting_list_.empty() && position_ != 0)
+    writes.remove(at().idle + '/' + waiting_list_.front());
+  // The successor's watch reports this write instead of the deletion, which saves it a listing of a long waiting list.
+  if (turn_ == turn::first && assigned_.empty() && is_crowded_) writes.set(entry_, {});
   return writes.operations().size() != before;
 }
 
-void head_claims::on_claim_failed(const error& why, bool served_line) {
+void head_claims::on_claim_failed(const error& why, bool served_waiters) {
   known_.reset();
   claimed_nothing();
-  line_.clear();
+  waiting_list_.clear();
   if (why.code() == errc::bad_version) {
     has_competitor_ = true;
     go_on("backing_off");
     return back_off(turn_ == turn::first ? 0 : ++conflicts_);
   }
-  serves_alone_ = served_line;  // The place of another worker may be the reason.
+  serves_alone_ = served_waiters;  // The entry of another worker may be the reason.
   if (why.code() != errc::no_node && !serves_alone_) return on_rejected(why);
-  if (why.code() == errc::no_node && why.path() == place_) turn_ = turn::gone;
+  if (why.code() == errc::no_node && why.path() == entry_) turn_ = turn::gone;
   if (why.code() == errc::no_node && why.failed_operation() == 0U) forget_worker();  // Another client has deleted it.
   step_done();
 }
@@ -217,10 +220,10 @@ void head_claims::forget_worker() {
   claim_delivery::forget_worker();
 }
 
-void head_claims::leave_line() {
-  saw_nothing_ = serves_alone_ = is_heir_ = false;
+void head_claims::leave_waiting_list() {
+  saw_nothing_ = serves_alone_ = was_promoted_ = false;
   conflicts_ = 0;
-  claim_delivery::leave_line();
+  claim_delivery::leave_waiting_list();
 }
 
 void head_claims::forget_session() {

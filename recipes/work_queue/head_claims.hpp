@@ -8,12 +8,12 @@
 
 namespace zkr::recipes::tasks {
 
-/// Reads the head and the tail, and claims tasks from the head. In the line, it also assigns tasks to the other places.
+/// Reads the head and the tail, and claims tasks from the head. In the waiting list, it also assigns tasks to the other entries.
 class head_claims : public claim_delivery {
  protected:
   using claim_delivery::claim_delivery;
 
-  /// If the line has at least this many workers, a worker joins it instead of racing for tasks.
+  /// If the waiting list has at least this many workers, a worker joins it instead of racing for tasks.
   static constexpr std::size_t crowd = 6;
 
   /// The head and the tail.
@@ -28,16 +28,16 @@ class head_claims : public claim_delivery {
   /// Starts a step that claims tasks if some are ready.
   /// @param watch Only the first idle worker sets watches, and only after it has found nothing.
   void look(bool watch);
-  [[nodiscard]] bool all_wait() const;
+  [[nodiscard]] bool all_calls_wait() const;
   [[nodiscard]] bool watches_ends() const { return watches_[0] && watches_[1]; }
   [[nodiscard]] bool defers_retries() const { return defers_retries_; }
   [[nodiscard]] bool is_sweeping() const { return *is_sweeping_; }
-  [[nodiscard]] bool should_join_line() const { return saw_nothing_ || conflicts_ > 0 || is_crowded_; }
+  [[nodiscard]] bool should_join_waiting_list() const { return saw_nothing_ || conflicts_ > 0 || is_crowded_; }
   /// Makes the next claim read the head first.
   void forget_head() { known_.reset(); }
 
   void forget_worker() override;
-  void leave_line() override;
+  void leave_waiting_list() override;
   void forget_session() override;
   void on_reconnected() override;
 
@@ -45,10 +45,10 @@ class head_claims : public claim_delivery {
   std::size_t taken_count_ = 0;  ///< The number of children of `taken`, as last seen.
   bool saw_nothing_ = false;     ///< No task was ready, and no watch has fired since.
   bool is_crowded_ = false;
-  bool is_heir_ = false;  ///< The predecessor has made this worker the first, so it has not listed the line.
+  bool was_promoted_ = false;  ///< The predecessor has made this worker the first, so it has not read the waiting list.
 
  private:
-  void check_line();
+  void check_waiting_list();
   [[nodiscard]] bool can_claim_without_look() const;
   void read_end(std::size_t which, bool watch, const on_answer<read_node>& then);
   void on_ends(settled<node> tail_node);
@@ -57,8 +57,8 @@ class head_claims : public claim_delivery {
   void choose(queue_ends& ends, bool defers);
   void on_nothing_ready(bool defers);
   void claim(queue_ends advanced);
-  [[nodiscard]] bool serve_line(transaction& writes) const;
-  void on_claim_failed(const error& why, bool served_line);
+  [[nodiscard]] bool serve_waiters(transaction& writes) const;
+  void on_claim_failed(const error& why, bool served_waiters);
 
   std::uint64_t read_on_ = 0;  // The connection on which the head and the tail were read.
   result<node> head_ = error(errc::no_node);
@@ -69,7 +69,7 @@ class head_claims : public claim_delivery {
   // A sweep is running for calls that do not wait.
   const std::shared_ptr<bool> is_sweeping_ = std::make_shared<bool>(false);
   bool has_competitor_ = false;  // Another client has written the head after this worker's latest claim.
-  bool serves_alone_ = false;    // Serves no other place until this worker leaves the line.
+  bool serves_alone_ = false;    // Serves no other entry until this worker leaves the waiting list.
   bool defers_retries_ = false;  // A timer runs until the next read of the head.
   bool has_warned_of_counter_ = false;
 };

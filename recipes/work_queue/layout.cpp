@@ -8,13 +8,13 @@
 
 #include "core/shell_word.hpp"
 #include "recipes/common/integer_in.hpp"
-#include "recipes/common/reliance.hpp"
+#include "recipes/common/znode_use.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::recipes::tasks {
 namespace {
 
-entry entry_of(std::int64_t id, std::int64_t attempts) {
+task_ref task_ref_of(std::int64_t id, std::int64_t attempts) {
   return {id,
           static_cast<std::int32_t>(std::min<std::int64_t>(attempts, std::numeric_limits<std::int32_t>::max() - 1))};
 }
@@ -36,7 +36,7 @@ layout::layout(const std::string& root)
       producers(root + "/producers"),
       offers(root + "/offers") {}
 
-std::vector<std::string> in_line_order(std::vector<std::string> names) {
+std::vector<std::string> in_waiting_order(std::vector<std::string> names) {
   // Earlier releases compare what follows the first hyphen. Only an offer has a hyphen before its last dot.
   const auto rank = [](std::string_view name) {
     const auto fields = name.substr(name.rfind('.') + 1);
@@ -87,7 +87,7 @@ std::optional<head> head::parse(std::string_view text) {
   const auto numbers = numbers_in(text);
   if (numbers.size() % 2 == 0) return std::nullopt;
   head found{numbers[0]};
-  for (std::size_t i = 1; i < numbers.size(); i += 2) found.retries.push_back(entry_of(numbers[i], numbers[i + 1]));
+  for (std::size_t i = 1; i < numbers.size(); i += 2) found.retries.push_back(task_ref_of(numbers[i], numbers[i + 1]));
   return if_written_as(text, std::move(found));
 }
 
@@ -111,7 +111,7 @@ std::optional<claim_name> claim_name::parse(std::string_view text) {
   const auto last = text.rfind('-');
   const auto numbers = numbers_in(text.substr(0, last));
   if (numbers.size() != 3) return std::nullopt;
-  return if_written_as(text, claim_name{entry_of(numbers[0], numbers[1]), std::string(text.substr(last + 1)),
+  return if_written_as(text, claim_name{task_ref_of(numbers[0], numbers[1]), std::string(text.substr(last + 1)),
                                         static_cast<std::uint64_t>(numbers[2])});
 }
 
@@ -122,7 +122,7 @@ std::string delay_name::text() const {
 std::optional<delay_name> delay_name::parse(std::string_view text) {
   const auto numbers = numbers_in(text);
   if (numbers.size() != 3) return std::nullopt;
-  return if_written_as(text, delay_name{numbers[2], entry_of(numbers[0], numbers[1])});
+  return if_written_as(text, delay_name{numbers[2], task_ref_of(numbers[0], numbers[1])});
 }
 
 duration delay_after(std::int32_t attempts, const work_queue_options& options) {
@@ -131,13 +131,13 @@ duration delay_after(std::int32_t attempts, const work_queue_options& options) {
   return std::min(delay, options.max_retry_delay);
 }
 
-bool is_final(const entry& task, const failure& why, const work_queue_options& options) {
+bool is_final(const task_ref& task, const failure& why, const work_queue_options& options) {
   return why.next == after_failure::dead_letter ||
          (why.next == after_failure::retry && why.has_run && task.attempts >= options.max_attempts);
 }
 
-transaction::create_op place_after(const layout& at, const work_queue_options& options, entry task, const failure& why,
-                                   std::int64_t now_ms) {
+transaction::create_op create_after_failure(const layout& at, const work_queue_options& options, task_ref task,
+                                            const failure& why, std::int64_t now_ms) {
   if (is_final(task, why, options)) {
     return {at.dead_letter(task.id), std::to_string(task.attempts) + ' ' + why.reason, {.acl = options.acl}};
   }
@@ -155,14 +155,14 @@ transaction::create_op place_after(const layout& at, const work_queue_options& o
 
 void add_failure(transaction& writes, const layout& at, const work_queue_options& options, const claim_name& claim,
                  const failure& why, std::int64_t now_ms) {
-  auto next = place_after(at, options, claim.task, why, now_ms);
+  auto next = create_after_failure(at, options, claim.task, why, now_ms);
   writes.remove(at.taken + '/' + claim.text());
   writes.create(std::move(next.path), std::move(next.data), std::move(next.options));
 }
 
 void parse_dead_letter(std::string_view text, zkr::dead_letter& into) {
   const auto space = std::min(text.find(' '), text.size());
-  into.attempts = entry_of(0, parse_number(text.substr(0, space)).value_or(0)).attempts;
+  into.attempts = task_ref_of(0, parse_number(text.substr(0, space)).value_or(0)).attempts;
   into.reason = text.substr(std::min(space + 1, text.size()));
 }
 
@@ -181,19 +181,19 @@ bool is_queue_at(const tasks::layout& at, const znode_facts& facts) {
 }
 
 /// A claim counts for as long as its worker's znode exists.
-std::optional<reliance> task_claim_reliance(const znode_question& asked, const std::string& root) {
+std::optional<znode_use> task_claim_use(const use_query& asked, const std::string& root) {
   const auto claim = tasks::claim_name::parse(node_name(asked.path));
   if (!claim) return std::nullopt;
   const auto& workers = asked.facts.children(tasks::layout(root).workers, [](auto) { return true; });
   if (std::ranges::none_of(workers, [&](const auto& name) { return tasks::worker_key(name) == claim->worker; }))
     return std::nullopt;
-  return reliance{root, fmt::format("is the claim of a worker that is running task {}, and cannot be asked to stop; "
-                                    "stop its process, which zkr who {} shows, and then delete the whole queue",
-                                    claim->task.id, zkr::detail::shell_word(root))};
+  return znode_use{root, fmt::format("is the claim of a worker that is running task {}, and cannot be asked to stop; "
+                                     "stop its process, which zkr who {} shows, and then delete the whole queue",
+                                     claim->task.id, zkr::detail::shell_word(root))};
 }
 
 /// @param directory  The znode or its parent.
-std::optional<reliance> queue_part_reliance(const znode_question& asked, std::string_view directory) {
+std::optional<znode_use> queue_part_use(const use_query& asked, std::string_view directory) {
   static const tasks::layout names("");
   static const auto directories = names.directories();
   const auto name = directory.substr(directory.rfind('/'));
@@ -209,26 +209,26 @@ std::optional<reliance> queue_part_reliance(const znode_question& asked, std::st
     };
     if (!stores_tasks || !has(names.tasks) || !has(names.taken)) return std::nullopt;
     if (asked.action == znode_action::merge && (!has(names.later) || !has(names.dead))) return std::nullopt;
-    return reliance{root, "work queue", is_child && name == names.tasks};
+    return znode_use{root, "work queue", is_child && name == names.tasks};
   }
   const bool removes = asked.action == znode_action::remove;
   if (removes && is_child && name == names.taken && root != "/") {
-    if (auto running = task_claim_reliance(asked, root)) return running;
+    if (auto running = task_claim_use(asked, root)) return running;
   }
   const bool is_needed = removes ? !is_child || stores_tasks || name == names.workers
                                  : name == names.taken || (name == names.tasks && !is_child);
   if (!is_needed || asked.covers(root) || !is_queue_at(at(), asked.facts)) return std::nullopt;
-  return reliance{root, fmt::format("is a part of a work queue, and changing it could lose or repeat tasks; use zkr "
-                                    "queue, or stop the workers and delete the whole queue with zkr rm -r {}",
-                                    zkr::detail::shell_word(root))};
+  return znode_use{root, fmt::format("is a part of a work queue, and changing it could lose or repeat tasks; use zkr "
+                                     "queue, or stop the workers and delete the whole queue with zkr rm -r {}",
+                                     zkr::detail::shell_word(root))};
 }
 
 }  // namespace
 
-std::optional<reliance> work_queue_reliance(const znode_question& asked) {
-  if (auto answer = queue_part_reliance(asked, asked.path)) return answer;
+std::optional<znode_use> work_queue_use(const use_query& asked) {
+  if (auto answer = queue_part_use(asked, asked.path)) return answer;
   const auto parent = parent_path(asked.path);
-  return parent.empty() ? std::nullopt : queue_part_reliance(asked, parent);
+  return parent.empty() ? std::nullopt : queue_part_use(asked, parent);
 }
 
 }  // namespace zkr::recipes

@@ -44,19 +44,19 @@ struct tail {
 };
 
 /// A task, and how often it has been taken.
-struct entry {
+struct task_ref {
   std::int64_t id = 0;
   std::int32_t attempts = 0;
 
-  friend bool operator==(const entry&, const entry&) = default;
+  friend bool operator==(const task_ref&, const task_ref&) = default;
 };
 
 /// The data of `taken`.
 struct head {
   static constexpr std::size_t most_retries = 256;
 
-  std::int64_t next = 1;            ///< The lowest ID that has never been taken.
-  std::vector<entry> retries = {};  ///< Tasks whose delay has passed. They are taken first.
+  std::int64_t next = 1;               ///< The lowest ID that has never been taken.
+  std::vector<task_ref> retries = {};  ///< Tasks whose delay has passed. They are taken first.
 
   [[nodiscard]] std::string text() const;
   [[nodiscard]] static std::optional<head> parse(std::string_view text);
@@ -64,7 +64,7 @@ struct head {
 
 /// The name of a child of `taken`. No name is used twice.
 struct claim_name {
-  entry task;
+  task_ref task;
   std::string worker;        ///< The worker's key.
   std::uint64_t serial = 0;  ///< Counts the worker's transactions.
 
@@ -75,7 +75,7 @@ struct claim_name {
 /// The name of a child of `later`.
 struct delay_name {
   std::int64_t due_ms = 0;  ///< By the ZooKeeper leader's clock.
-  entry task;
+  task_ref task;
 
   [[nodiscard]] std::string text() const;
   [[nodiscard]] static std::optional<delay_name> parse(std::string_view text);
@@ -84,7 +84,7 @@ struct delay_name {
 /// The key with which the name of a child of `workers` or `idle` begins.
 [[nodiscard]] inline std::string_view worker_key(std::string_view name) { return name.substr(0, name.find('-')); }
 /// Sorts the children of `workers`, `idle` or `offers`. Any order is safe, so an exhausted sequence counter does no harm.
-[[nodiscard]] std::vector<std::string> in_line_order(std::vector<std::string> names);
+[[nodiscard]] std::vector<std::string> in_waiting_order(std::vector<std::string> names);
 /// Returns the numbers in a text. A caller validates the rest by formatting its result and comparing that with the
 /// text.
 [[nodiscard]] std::vector<std::int64_t> numbers_in(std::string_view text);
@@ -111,14 +111,14 @@ struct failure {
 /// Returns the delay after this many failed attempts.
 [[nodiscard]] duration delay_after(std::int32_t attempts, const work_queue_options& options);
 /// Returns true if a task has failed before, and has one attempt left.
-[[nodiscard]] inline bool needs_last_attempt(const entry& retry, const work_queue_options& options) {
+[[nodiscard]] inline bool needs_last_attempt(const task_ref& retry, const work_queue_options& options) {
   return retry.attempts != 0 && retry.attempts + 1 >= options.max_attempts;
 }
 /// Returns true if the task becomes a dead letter. `task` includes the attempt that has ended.
-[[nodiscard]] bool is_final(const entry& task, const failure& why, const work_queue_options& options);
+[[nodiscard]] bool is_final(const task_ref& task, const failure& why, const work_queue_options& options);
 /// Returns the creation of the znode in `later` or `dead` that takes the place of a claim.
-[[nodiscard]] transaction::create_op place_after(const layout& at, const work_queue_options& options, entry task,
-                                                 const failure& why, std::int64_t now_ms);
+[[nodiscard]] transaction::create_op create_after_failure(const layout& at, const work_queue_options& options,
+                                                          task_ref task, const failure& why, std::int64_t now_ms);
 /// Adds the writes that replace a claim by a delayed task or a dead letter. The first one deletes the claim.
 void add_failure(transaction& writes, const layout& at, const work_queue_options& options, const claim_name& claim,
                  const failure& why, std::int64_t now_ms);

@@ -76,17 +76,17 @@ transaction permission_probe(const queue_setup& setup) {
   return writes;
 }
 
-std::vector<offer> choose_offers(const queue_setup& setup, const std::vector<std::string>& line, std::size_t position,
-                                 std::uint32_t kind) {
+std::vector<offer> choose_offers(const queue_setup& setup, const std::vector<std::string>& waiting_list,
+                                 std::size_t position, std::uint32_t kind) {
   std::vector<offer> chosen;
   std::size_t bytes = 0;
-  for (auto i = std::max<std::size_t>(position, 1) - 1; i < line.size(); ++i) {
-    auto name = offer_name::parse(line[i]);
+  for (auto i = std::max<std::size_t>(position, 1) - 1; i < waiting_list.size(); ++i) {
+    auto name = offer_name::parse(waiting_list[i]);
     if (!name || name->kind != kind) continue;
-    const auto more = name->bytes + name->tasks * setup.create_bytes + 2 * setup.remove_bytes + line[i].size();
+    const auto more = name->bytes + name->tasks * setup.create_bytes + 2 * setup.remove_bytes + waiting_list[i].size();
     if (bytes + more > most_shared_bytes && !chosen.empty()) break;
     bytes += more;
-    chosen.push_back({setup.at.offers + '/' + line[i], *std::move(name)});
+    chosen.push_back({setup.at.offers + '/' + waiting_list[i], *std::move(name)});
   }
   return chosen;
 }

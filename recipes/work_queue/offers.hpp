@@ -8,7 +8,7 @@
 
 #include "recipes/work_queue/queue_service.hpp"
 
-// The line of producers. PROTOCOL.md describes its znodes.
+// The waiting list of producers. PROTOCOL.md describes its znodes.
 namespace zkr::recipes::tasks {
 
 /// The name of a child of `offers`, without its sequence number.
@@ -31,7 +31,8 @@ struct offer_name {
 [[nodiscard]] std::uint32_t offer_kind(std::uint64_t acl, std::size_t capacity, std::int32_t acl_version);
 /// Returns the data of the offer for these calls.
 [[nodiscard]] std::string offer_data(const queue_calls& calls);
-/// Returns a transaction that always fails. It gets as far as its last operation only if the client may put tasks and use the line.
+/// Returns a transaction that always fails. It gets as far as its last operation only if the client may put tasks
+/// and use the waiting list.
 [[nodiscard]] transaction permission_probe(const queue_setup& setup);
 
 /// An offer that a producer is about to serve.
@@ -43,7 +44,7 @@ struct offer {
 
 /// Returns the offers that the producer at `position` serves in one transaction. They begin with its predecessor, which
 /// may be paused. Those further ahead are left out, because the oldest offers are the most likely to be withdrawn meanwhile.
-[[nodiscard]] std::vector<offer> choose_offers(const queue_setup& setup, const std::vector<std::string>& line,
+[[nodiscard]] std::vector<offer> choose_offers(const queue_setup& setup, const std::vector<std::string>& waiting_list,
                                                std::size_t position, std::uint32_t kind);
 
 /// The znode `tasks`. While its version stays the same, the number of tasks can only fall.

@@ -2,45 +2,45 @@
 #include <atomic>
 #include <utility>
 
-#include "recipes/work_queue/line_machine.hpp"
 #include "recipes/work_queue/offers.hpp"
 #include "recipes/work_queue/quota.hpp"
+#include "recipes/work_queue/waiting_list_machine.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::recipes::tasks {
 namespace {
 
-/// Appends tasks, one batch at a time. If other producers compete, it posts the batch as an offer in their line.
-class producer_machine final : public line_machine {
+/// Appends tasks, one batch at a time. If other producers compete, it posts the batch as an offer in their waiting list.
+class producer_machine final : public waiting_list_machine {
  public:
   producer_machine(std::shared_ptr<const queue_setup> setup, std::shared_ptr<call_inbox> inbox)
-      : line_machine(std::move(setup), std::move(inbox)) {}
+      : waiting_list_machine(std::move(setup), std::move(inbox)) {}
 
  private:
   static constexpr duration quota_lifetime = std::chrono::seconds(10);
-  /// A producer that needs no read for its puts checks the line after this many of them.
+  /// A producer that needs no read for its puts checks the waiting list after this many of them.
   static constexpr std::int32_t puts_per_check = 8;
 
   void serve() override {
-    if (!place_.empty()) return serve_in_line();
+    if (!entry_.empty()) return serve_as_waiter();
     if (waiting_.empty()) return;
     busy_ = true;
     if (now() >= quota_expires_) return read_limits();
     if (!marker_) return create_marker();
     const auto& next = *waiting_.front();
-    if (wants_line() && kind_ && has_room(0, next)) return post({});
-    if (tail_ && !wants_line() && !quota_.is_hard() && has_room(tail_->stored, next)) {
+    if (wants_waiting_list() && kind_ && has_room(0, next)) return post({});
+    if (tail_ && !wants_waiting_list() && !quota_.is_hard() && has_room(tail_->stored, next)) {
       append(*tail_);
-      if (marker_->version % puts_per_check == 0) check_line();
+      if (marker_->version % puts_per_check == 0) check_waiting_list();
       return;
     }
-    check_line();
+    check_waiting_list();
     ask(read_node{at().tasks}, &producer_machine::on_tail);
   }
   void forget_session() override {
     tail_.reset();
     marker_.reset();
-    if (forget_place().empty()) return;
+    if (forget_entry().empty()) return;
     const auto why = own_error(errc::session_lost, "the session ended while the put was waiting for its answer");
     for (const auto& call : std::exchange(batch_, {})) call->done(why);
   }
@@ -168,8 +168,8 @@ class producer_machine final : public line_machine {
                                  std::to_string(end.stored) + " tasks, so there is no " + more +
                                  ", discard dead letters, or raise the quota"));
       } else {
-        if (!wants_line()) return append(end);
-        return kind_ == kind_at(end) ? post(end) : prepare_line(end);
+        if (!wants_waiting_list()) return append(end);
+        return kind_ == kind_at(end) ? post(end) : prepare_waiting_list(end);
       }
     }
     // Free the marker's share of the quota for a worker's znode, and read the quota again in case it was raised.
@@ -245,18 +245,18 @@ class producer_machine final : public line_machine {
     step_done();
   }
 
-  // ---- joining the line ----
+  // ---- joining the waiting list ----
 
-  void check_line() {
-    ask(read_node{.path = at().offers, .is_small = true}, [this](settled<node> line) {
-      if (line && line->stat.num_children > 0) is_crowded_ = true;
+  void check_waiting_list() {
+    ask(read_node{.path = at().offers, .is_small = true}, [this](settled<node> waiting_list) {
+      if (waiting_list && waiting_list->stat.num_children > 0) is_crowded_ = true;
     });
   }
 
   /// An offer would use up the part of a hard quota that is reserved for the workers.
-  [[nodiscard]] bool wants_line() const {
+  [[nodiscard]] bool wants_waiting_list() const {
     const auto& next = *waiting_.front();
-    return is_crowded_ && !must_append_ && !quota_.is_hard() && now() >= line_opens_ &&
+    return is_crowded_ && !must_append_ && !quota_.is_hard() && now() >= waiting_list_opens_ &&
            may_share(next.data.size(), data_bytes(next));
   }
 
@@ -265,7 +265,7 @@ class producer_machine final : public line_machine {
   }
 
   /// Other producers will write with their own permissions, so this one first shows that it could put the tasks itself.
-  void prepare_line(const known_tail& end) {
+  void prepare_waiting_list(const known_tail& end) {
     read_own_acl();
     send_write(create_node{at().offers, {}, mode(create_mode::persistent)},
                late_copy::accepted("It can only recreate an empty directory."), {});
@@ -274,7 +274,7 @@ class producer_machine final : public line_machine {
     send_write(commit{std::move(probe)}, late_copy::accepted("It fails like the original, and so changes nothing."),
                [this, end, last](settled<committed> results) {
                  if (!results.is(errc::node_exists) || results.error().failed_operation() != last) {
-                   line_opens_ = now() + quota_lifetime;
+                   waiting_list_opens_ = now() + quota_lifetime;
                  } else if (*acl_digest_ != 0) {
                    kind_ = kind_at(end);
                  } else {
@@ -303,15 +303,16 @@ class producer_machine final : public line_machine {
     tail_.reset();
     transaction guard;
     set_at(guard, marker_path_, {}, marker_->version);
-    join_line({at().offers + '/' + name.prefix(), offer_data(batch_), std::move(guard), marker_path_, marker_->version},
-              [this](const error& why) {
-                kind_.reset();
-                if (why.code() != errc::no_node) line_opens_ = now() + quota_lifetime;
-                append_instead();
-              });
+    join_waiting_list(
+        {at().offers + '/' + name.prefix(), offer_data(batch_), std::move(guard), marker_path_, marker_->version},
+        [this](const error& why) {
+          kind_.reset();
+          if (why.code() != errc::no_node) waiting_list_opens_ = now() + quota_lifetime;
+          append_instead();
+        });
   }
 
-  /// The batch was not stored. Its next attempt bypasses the line, and so finds the reason.
+  /// The batch was not stored. Its next attempt bypasses the waiting list, and so finds the reason.
   void append_instead() {
     for (const auto& call : batch_) call->in_flight = false;
     unbatch();
@@ -320,20 +321,20 @@ class producer_machine final : public line_machine {
     step_done();
   }
 
-  // ---- in the line ----
+  // ---- in the waiting list ----
 
-  void serve_in_line() {
+  void serve_as_waiter() {
     if (turn_ == turn::gone) return read_answer();
     if (std::all_of(batch_.begin(), batch_.end(), [](const auto& call) { return call->abandoned; })) return withdraw();
     // A closing client has no time to wait for a paused producer.
-    if ((turn_ != turn::waiting || setup_->is_closed()) && !line_.empty()) read_offers();
+    if ((turn_ != turn::waiting || setup_->is_closed()) && !waiting_list_.empty()) read_offers();
   }
 
   void withdraw() {
     busy_ = true;
-    send_write(remove_node{place_}, late_copy::use_new_name(place_), [this](settled<no_data> removed) {
+    send_write(remove_node{entry_}, late_copy::use_new_name(entry_), [this](settled<no_data> removed) {
       if (removed || removed.is(errc::no_node)) return read_answer();
-      discard(place_);
+      discard(entry_);
       give_up_offer(removed.error());
     });
   }
@@ -341,7 +342,7 @@ class producer_machine final : public line_machine {
   /// The offer is gone, so the marker no longer changes.
   void read_answer() {
     busy_ = true;
-    confirm_deletion(place_);
+    confirm_deletion(entry_);
     ask(read_node{.path = marker_path_, .is_small = true}, [this](settled<node> found) {
       if (!found && !found.is(errc::no_node)) return give_up_offer(found.error());
       const auto posted = version_after(marker_->version);
@@ -351,7 +352,7 @@ class producer_machine final : public line_machine {
         return give_up_offer(own_error(
             errc::connection_loss, "another client has changed or deleted the znodes that show the result of the put"));
       }
-      forget_place();
+      forget_entry();
       marker_ = found->stat;
       if (!first_id) return append_instead();
       for (const auto& call : batch_) call->first_id += *first_id;
@@ -363,15 +364,15 @@ class producer_machine final : public line_machine {
 
   /// Without the marker, the offer cannot be served any more.
   void give_up_offer(const error& why) {
-    forget_place();
+    forget_entry();
     drop_marker();
     answer_batch(why);
   }
 
   void read_offers() {
     busy_ = true;
-    is_crowded_ = line_.size() > 1;
-    const auto offers = std::make_shared<std::vector<offer>>(choose_offers(*setup_, line_, position_, *kind_));
+    is_crowded_ = waiting_list_.size() > 1;
+    const auto offers = std::make_shared<std::vector<offer>>(choose_offers(*setup_, waiting_list_, position_, *kind_));
     const auto end = std::make_shared<std::optional<known_tail>>();
     unread_ = 1 + offers->size();
     const auto on_reply = [this, offers, end, read_on = connection()] {
@@ -408,7 +409,7 @@ class producer_machine final : public line_machine {
   void on_served(const std::vector<offer>& offers, settled<committed> results) {
     if (results) {
       const bool has_own =
-          std::any_of(offers.begin(), offers.end(), [this](const offer& one) { return one.path == place_; });
+          std::any_of(offers.begin(), offers.end(), [this](const offer& one) { return one.path == entry_; });
       return has_own ? read_answer() : check_again();
     }
     const auto& culprit = results.error().path();
@@ -423,7 +424,7 @@ class producer_machine final : public line_machine {
   }
 
   void check_again() {
-    list_line();
+    read_waiting_list();
     step_done();
   }
 
@@ -438,8 +439,8 @@ class producer_machine final : public line_machine {
 
   bool is_crowded_ = false;
   bool must_append_ = false;
-  // The line is avoided until then, after the servers have rejected its use.
-  time_point line_opens_ = time_point::min();
+  // The waiting list is avoided until then, after the servers have rejected its use.
+  time_point waiting_list_opens_ = time_point::min();
   std::optional<std::uint32_t> kind_;  // Set once this producer has shown its permissions.
   // It is 0 until it is known. The client's executor may set it.
   const std::shared_ptr<std::atomic<std::uint64_t>> acl_digest_ = std::make_shared<std::atomic<std::uint64_t>>(0);

@@ -35,7 +35,7 @@ class recall_machine final : public task_machine {
     after(check_interval, &recall_machine::check);
   }
 
-  /// A worker accepts all assignments of its place at once, so it is enough to check the first.
+  /// A worker accepts all assignments of its entry at once, so it is enough to check the first.
   void check() {
     enter("checking");
     for (auto& all = open_->all; !all.empty() && all.front().made + check_interval / 2 <= now(); all.pop_front()) {
@@ -63,21 +63,21 @@ class recall_machine final : public task_machine {
   void write_head(head longer, std::int32_t version) {
     transaction writes;
     writes.check(worker_path_);  // A recreated queue can have the same names and versions.
-    std::ptrdiff_t places = 0;
+    std::ptrdiff_t entries = 0;
     for (const auto& tasks : overdue_) {
-      if (places != 0 && (writes.operations().size() + tasks.size()) * setup_->remove_bytes > most_shared_bytes) break;
-      ++places;
+      if (entries != 0 && (writes.operations().size() + tasks.size()) * setup_->remove_bytes > most_shared_bytes) break;
+      ++entries;
       for (const auto& one : tasks) {
         writes.remove(path_of(one));
         longer.retries.push_back(one.task);
       }
     }
     set_at(writes, at().taken, longer.text(), version);
-    const auto on_written = [this, places](settled<committed> results) {
+    const auto on_written = [this, entries](settled<committed> results) {
       const auto is_missing = [&](const claim_name& one) { return path_of(one) == results.error().path(); };
       const auto is_accepted = [&](const auto& tasks) { return std::ranges::any_of(tasks, is_missing); };
       if (results) {
-        overdue_.erase(overdue_.begin(), overdue_.begin() + places);
+        overdue_.erase(overdue_.begin(), overdue_.begin() + entries);
       } else if (!results.is(errc::bad_version) && std::erase_if(overdue_, is_accepted) == 0) {
         overdue_.clear();  // The sweeper returns the tasks when their workers' sessions have ended.
       }
@@ -90,7 +90,7 @@ class recall_machine final : public task_machine {
   const std::string worker_path_;
   const std::int64_t session_;
   const std::shared_ptr<open_assignments> open_;
-  std::vector<std::vector<claim_name>> overdue_;  // Grouped by place.
+  std::vector<std::vector<claim_name>> overdue_;  // Grouped by entry.
   std::size_t unread_ = 0;
 };
 

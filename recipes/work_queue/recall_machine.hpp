@@ -10,11 +10,11 @@ namespace zkr::recipes::tasks {
 
 /// The assignments that a worker has made, and that it has yet to check. Only the client's inner strand uses them.
 struct open_assignments {
-  struct of_place {
+  struct of_entry {
     std::vector<claim_name> tasks;
     time_point made;
   };
-  std::deque<of_place> all;  ///< The oldest first.
+  std::deque<of_entry> all;  ///< The oldest first.
   bool has_machine = false;
 };
 

@@ -60,7 +60,7 @@ class sweeper_machine final : public task_machine {
   void await_first() {
     ask(list_children{at().workers}, [this](settled<child_list> workers) {
       if (!workers) return restart(workers.error());
-      const auto names = in_line_order(workers->names);
+      const auto names = in_waiting_order(workers->names);
       const auto own = std::find(names.begin(), names.end(), node_name(worker_path_));
       if (own == names.end()) return end();
       if (own == names.begin()) {
@@ -154,7 +154,7 @@ class sweeper_machine final : public task_machine {
     const failed_claim first{orphans_.back(), why, leader_ms(), worker_path_};
     const auto bytes_each = setup_->remove_bytes + setup_->create_bytes + 2 * why.reason.size();
     transaction writes;
-    std::vector<entry> dead;
+    std::vector<task_ref> dead;
     for (auto left = most_sharing(bytes_each, most_orphans_at_once); left > 0 && !orphans_.empty(); --left) {
       add_failure(writes, at(), options(), orphans_.back(), why, first.now_ms);
       if (is_final(orphans_.back().task, why, options())) dead.push_back(orphans_.back().task);

@@ -19,7 +19,7 @@ void task_machine::create_layout(const std::function<void(std::optional<error>)>
 // ---- failures ----
 
 void task_machine::store_failure(const failed_claim& one, const on_failure_stored& then, bool with_data) {
-  const auto next = place_after(at(), options(), one.name.task, one.why, one.now_ms);
+  const auto next = create_after_failure(at(), options(), one.name.task, one.why, one.now_ms);
   transaction writes;
   const auto claim = at().taken + '/' + one.name.text();
   writes.remove(claim);
@@ -44,13 +44,13 @@ void task_machine::on_failure_written(const failed_claim& one, const on_failure_
 }
 
 // The path is the directory's, so that the limit on printed errors applies to all dead letters of a queue together.
-void task_machine::report_dead_letter(const entry& task) {
+void task_machine::report_dead_letter(const task_ref& task) {
   report(error(errc::cancelled, recipe, at().dead,
                "task " + std::to_string(task.id) + " has become a dead letter in attempt " +
                    std::to_string(task.attempts) + "; zkr queue status --dead shows why"));
 }
 
-void task_machine::report_if_dead_letter(const entry& task, const std::function<void()>& then) {
+void task_machine::report_if_dead_letter(const task_ref& task, const std::function<void()>& then) {
   ask(check_exists{at().dead_letter(task.id)}, [this, task, then](settled<stat_t> found) {
     if (found) report_dead_letter(task);
     then();
@@ -85,7 +85,7 @@ void task_machine::return_to_head(const failed_claim& one, const on_failure_stor
 }
 
 void task_machine::move_from_head(const failed_claim& one, const node& before, const on_failure_stored& then) {
-  const auto next = place_after(at(), options(), one.name.task, one.why, one.now_ms);
+  const auto next = create_after_failure(at(), options(), one.name.task, one.why, one.now_ms);
   transaction writes;
   writes.check(one.guard);
   set_at(writes, at().taken, before.data, version_after(before.stat.version));

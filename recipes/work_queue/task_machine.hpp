@@ -63,10 +63,10 @@ class task_machine : public settled_machine {
   /// Replaces a claim by a delayed task or a dead letter. If a quota forbids that, the task returns to the head.
   void store_failure(const failed_claim& one, const on_failure_stored& then, bool with_data = true);
   /// Reports that this client has made a task a dead letter.
-  void report_dead_letter(const entry& task);
+  void report_dead_letter(const task_ref& task);
   /// Calls report_dead_letter() if the dead letter exists. Use it when a write finds its claim gone, which an earlier
   /// attempt with a lost reply may have caused.
-  void report_if_dead_letter(const entry& task, const std::function<void()>& then);
+  void report_if_dead_letter(const task_ref& task, const std::function<void()>& then);
 
   /// Identifies the current connection, or returns 0 if there is none.
   [[nodiscard]] std::uint64_t connection() const;

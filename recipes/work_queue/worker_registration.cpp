@@ -69,7 +69,7 @@ void worker_registration::forget_worker() {
   worker_path_.clear();
   worker_is_gone_ = false;
   for (const auto& call : waiting_) call->has_swept = false;  // The sweep may have been cut short.
-  leave_line();
+  leave_waiting_list();
 }
 
 /// At a quota, workers that cannot claim a task take turns deleting their own znodes, which makes room for other
@@ -89,7 +89,7 @@ void worker_registration::on_rejected(const error& why) {
     call->waits || rejections_ < most_rejections ? waiting_.push_back(call) : call->done(full);
   }
   kept_ = {};
-  leave_line();
+  leave_waiting_list();
   if (rejections_ % 2 == 0 && !worker_path_.empty() && shared_->attended.empty()) {
     discard(worker_path_);
     forget_worker();
@@ -109,21 +109,21 @@ void worker_registration::follow(const std::vector<assignment>& made) {
 
 // ---- strays ----
 
-/// Gives up the *strays*: this worker's places, assignments and claims that it does not use. No other client does that
-/// for a live worker. A restored backup can contain strays, and a place can be served just before it is withdrawn.
+/// Gives up the *strays*: this worker's entries, assignments and claims that it does not use. No other client does that
+/// for a live worker. A restored backup can contain strays, and an entry can be served just before it is withdrawn.
 void worker_registration::clear_strays() {
   begin_step("clearing");
-  ask(list_children{at().idle}, [this](settled<child_list> line) {
-    if (!line) return;
-    for (const auto& name : line->names) {
-      const auto place = at().idle + '/' + name;
-      if (name.starts_with(key_ + '.') && place != place_) withdraw(place);
+  ask(list_children{at().idle}, [this](settled<child_list> waiting_list) {
+    if (!waiting_list) return;
+    for (const auto& name : waiting_list->names) {
+      const auto entry = at().idle + '/' + name;
+      if (name.starts_with(key_ + '.') && entry != entry_) withdraw(entry);
     }
   });
   ask_behind(list_children{at().taken}, [this](settled<child_list> claims) {
     if (!claims && !claims.is(errc::no_node)) after(pause_after_rejection, &worker_registration::suspect_strays);
     for (const auto& claim : own_names(claims)) {
-      if (shared_->attended.contains(claim.text()) || (!place_.empty() && claim.serial == place_serial_)) continue;
+      if (shared_->attended.contains(claim.text()) || (!entry_.empty() && claim.serial == entry_serial_)) continue;
       give_up(claim);
     }
     step_done();
@@ -159,17 +159,17 @@ void worker_registration::end_attempt(const failed_claim& one) {
   });
 }
 
-void worker_registration::leave_line() {
-  if (const auto place = forget_place(); !place.empty()) withdraw(place);
+void worker_registration::leave_waiting_list() {
+  if (const auto entry = forget_entry(); !entry.empty()) withdraw(entry);
   keep_warm(false);
 }
 
-void worker_registration::withdraw(const std::string& place) {
-  if (!withdrawing_.insert(place).second) return;
-  send_write(remove_node{place}, late_copy::use_new_name(place), [this, place](settled<no_data> removed) {
-    withdrawing_.erase(place);
+void worker_registration::withdraw(const std::string& entry) {
+  if (!withdrawing_.insert(entry).second) return;
+  send_write(remove_node{entry}, late_copy::use_new_name(entry), [this, entry](settled<no_data> removed) {
+    withdrawing_.erase(entry);
     if (removed.is(errc::no_node)) return suspect_strays();
-    if (!removed) discard(place);
+    if (!removed) discard(entry);
   });
 }
 
@@ -177,7 +177,7 @@ void worker_registration::withdraw(const std::string& place) {
 
 void worker_registration::forget_session() {
   kept_ = {};
-  forget_place();
+  forget_entry();
   withdrawing_.clear();
   shared_->failures.restart_wait();
   forget_worker();
@@ -191,8 +191,8 @@ void worker_registration::on_reconnected() {
 
 void worker_registration::on_cancel() {
   if (!worker_path_.empty()) discard(worker_path_);
-  if (!place_.empty()) discard(forget_place());
-  for (const auto& place : withdrawing_) discard(place);
+  if (!entry_.empty()) discard(forget_entry());
+  for (const auto& entry : withdrawing_) discard(entry);
   forget_worker();
   end();
 }
@@ -200,7 +200,7 @@ void worker_registration::on_cancel() {
 void worker_registration::on_end() {
   helpers_.request_stop();
   kept_ = {};
-  line_machine::on_end();
+  waiting_list_machine::on_end();
 }
 
 }  // namespace zkr::recipes::tasks

@@ -6,18 +6,18 @@
 #include <vector>
 
 #include "recipes/work_queue/claim.hpp"
-#include "recipes/work_queue/line_machine.hpp"
 #include "recipes/work_queue/recall_machine.hpp"
 #include "recipes/work_queue/sweeper_machine.hpp"
+#include "recipes/work_queue/waiting_list_machine.hpp"
 
 // A worker is one machine that takes one step at a time. Each of its jobs is a class that derives from the previous one, and
-// has a state table in PROTOCOL.md: worker_registration, claim_delivery, head_claims, worker_line and worker_machine.
+// has a state table in PROTOCOL.md: worker_registration, claim_delivery, head_claims, waiting_worker and worker_machine.
 namespace zkr::recipes::tasks {
 
-/// Owns the worker's znode, and gives up the places, assignments and claims that the worker does not use.
-class worker_registration : public line_machine {
+/// Owns the worker's znode, and gives up the entries, assignments and claims that the worker does not use.
+class worker_registration : public waiting_list_machine {
  protected:
-  using line_machine::line_machine;
+  using waiting_list_machine::waiting_list_machine;
 
   void begin_step(std::string_view state);
   /// Starts a step that registers the worker if it has calls but no znode, or one that clears its *strays* (see
@@ -31,7 +31,7 @@ class worker_registration : public line_machine {
   void note_room() { rejections_ = 0; }
 
   virtual void forget_worker();
-  virtual void leave_line();
+  virtual void leave_waiting_list();
   void suspect_strays();
   /// Returns this worker's claims and assignments in a listing of `taken`.
   [[nodiscard]] std::vector<claim_name> own_names(settled<child_list> taken) const;
@@ -55,7 +55,7 @@ class worker_registration : public line_machine {
   [[nodiscard]] std::int32_t worker_version() const { return worker_version_; }
 
   const std::shared_ptr<worker_state> shared_ = std::make_shared<worker_state>(options().max_attempts);
-  std::uint64_t place_serial_ = 0;
+  std::uint64_t entry_serial_ = 0;
   /// Keeps the worker and its session alive until the step ends.
   struct {
     std::shared_ptr<queue_service> service;
@@ -66,7 +66,7 @@ class worker_registration : public line_machine {
   void register_worker();
   void watch_worker(const std::string& own);
   void clear_strays();
-  void withdraw(const std::string& place);
+  void withdraw(const std::string& entry);
 
   std::string key_;
   std::string worker_path_;
@@ -74,7 +74,7 @@ class worker_registration : public line_machine {
   std::stop_source helpers_;  // Stops the sweepers and the recall, which need the worker's znode.
   const std::shared_ptr<sweeper_memory> memory_ = std::make_shared<sweeper_memory>();
   std::shared_ptr<open_assignments> followed_;
-  std::set<std::string> withdrawing_;  // The places whose deletion is in flight.
+  std::set<std::string> withdrawing_;  // The entries whose deletion is in flight.
   std::int64_t rejections_ = 0;        // Consecutive rejections by a quota.
   bool worker_is_gone_ = false;
   bool may_have_strays_ = false;

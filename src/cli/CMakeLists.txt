@@ -46,7 +46,7 @@ target_sources(
     common/server_clock.cpp
     common/signals.cpp
     common/stat_text.cpp
-    common/surroundings.cpp
+    common/output.cpp
     common/text.cpp
     common/text_table.cpp
     files/defaults_text.cpp
@@ -135,7 +135,7 @@ target_sources(
     run/handoff_command.cpp
     run/job_arguments.cpp
     run/job_command.cpp
-    run/left_path_check.cpp
+    run/leftover_path_check.cpp
     run/lock_command.cpp
     run/lock_wait.cpp
     run/pause_commands.cpp

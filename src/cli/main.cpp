@@ -6,7 +6,7 @@
 #include <system_error>
 
 #include "cli/common/exit_status.hpp"
-#include "cli/common/surroundings.hpp"
+#include "cli/common/output.hpp"
 #include "cli/files/input_file.hpp"
 #include "cli/tool.hpp"
 

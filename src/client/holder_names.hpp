@@ -6,7 +6,7 @@
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/stat.hpp"
 
-// Recognizes by their paths the persistent znodes on which a holder relies. recipes/common/reliance.hpp has the other
+// Recognizes by their paths the persistent znodes on which a holder relies. recipes/common/znode_use.hpp has the other
 // checks.
 namespace zkr::detail {
 

@@ -3,8 +3,8 @@
 #include <cstdint>
 #include <variant>
 
-#include "client/compound.hpp"
 #include "client/core/start_call.hpp"
+#include "client/multi_step_operation.hpp"
 #include "client/request_rules.hpp"
 
 namespace zkr {
@@ -30,13 +30,13 @@ nodes nodes_of(const std::vector<std::string>& paths, const wire::reply& body) {
 }
 
 /// Reads all znodes in one request, or with one request each if the server or the transport lacks multiRead.
-class all_reader final : public detail::compound<nodes> {
+class all_reader final : public detail::multi_step_operation<nodes> {
  public:
   enum class if_rejected : std::uint8_t { fail, read_one_by_one };
 
   all_reader(const operations& client, std::vector<std::string> paths, call_options wait,
              if_rejected then = if_rejected::fail)
-      : compound(detail::on_step_strand(client), "get_all", {}, std::move(wait)),
+      : multi_step_operation(detail::on_step_strand(client), "get_all", {}, std::move(wait)),
         paths_(std::move(paths)),
         if_rejected_(then) {}
 
@@ -52,7 +52,7 @@ class all_reader final : public detail::compound<nodes> {
       if (code == errc::bad_arguments && if_rejected_ == if_rejected::fail) return fail(over_limit());
       detail::needs_separate_reads(code) ? read_one_by_one() : fail(answer.error());
     };
-    read<nodes>([this](auto done) { detail::async_read_all(steps(), paths_, std::move(done), rest()); }, on_read);
+    read<nodes>([this](auto done) { detail::async_read_all(steps(), paths_, std::move(done), remaining()); }, on_read);
   }
 
   [[nodiscard]] error over_limit() const {
@@ -74,7 +74,7 @@ class all_reader final : public detail::compound<nodes> {
         found_[i] = std::move(answer);
         if (++known_ == found_.size()) succeed(std::move(found_));
       };
-      read<node>([this, i](auto done) { steps().async_get(paths_[i], std::move(done), {}, rest()); }, on_read);
+      read<node>([this, i](auto done) { steps().async_get(paths_[i], std::move(done), {}, remaining()); }, on_read);
     }
   }
 
@@ -90,7 +90,7 @@ void detail::async_read_all(const operations& from, std::vector<std::string> pat
                             call_options wait) {
   handled<nodes>(from, "get_all", std::move(done), [&](const auto& core, handler<nodes> handle, delivery to) {
     std::optional<error> refused;
-    if (!core->read(&detail::session_course::capabilities).multi_read) refused.emplace(errc::unsupported, "get_all");
+    if (!core->read(&detail::session_manager::capabilities).multi_read) refused.emplace(errc::unsupported, "get_all");
     const auto shared = std::make_shared<const std::vector<std::string>>(std::move(paths));
     auto one = make_call<nodes>(
         wire::opcode::multi_read, "get_all", {}, std::move(handle),
@@ -110,14 +110,14 @@ void detail::async_read_all(const operations& from, std::vector<std::string> pat
 
 void detail::async_get_batch(const operations& from, std::vector<std::string> paths, handler<nodes> done,
                              call_options wait) {
-  start_compound<nodes>(from, "get_all", std::move(done), [&] {
+  start_multi_step<nodes>(from, "get_all", std::move(done), [&] {
     return std::make_shared<all_reader>(from, std::move(paths), std::move(wait),
                                         all_reader::if_rejected::read_one_by_one);
   });
 }
 
 result<nodes> detail::get_batch(const operations& from, std::vector<std::string> paths) {
-  return block_on_compound<nodes>(from, "get_all", [&] {
+  return block_on_multi_step<nodes>(from, "get_all", [&] {
     return std::make_shared<all_reader>(from, std::move(paths), call_options(),
                                         all_reader::if_rejected::read_one_by_one);
   });
@@ -140,13 +140,14 @@ void detail::async_get_beyond_chroot(const operations& from, const std::string& 
 
 // NOLINTBEGIN(readability-make-member-function-const): what they change is behind the handle.
 result<nodes> operations::get_all(std::vector<std::string> paths, call_options wait) {
-  return detail::block_on_compound<nodes>(
+  return detail::block_on_multi_step<nodes>(
       *this, "get_all", [&] { return std::make_shared<all_reader>(*this, std::move(paths), std::move(wait)); });
 }
 
 void operations::async_get_all(std::vector<std::string> paths, handler<nodes> done, call_options wait) {
-  detail::start_compound<nodes>(*this, "get_all", std::move(done),
-                                [&] { return std::make_shared<all_reader>(*this, std::move(paths), std::move(wait)); });
+  detail::start_multi_step<nodes>(*this, "get_all", std::move(done), [&] {
+    return std::make_shared<all_reader>(*this, std::move(paths), std::move(wait));
+  });
 }
 // NOLINTEND(readability-make-member-function-const)
 

@@ -329,7 +329,7 @@ session_info operations::session() const {
 capabilities operations::capabilities() const {
   const auto& core = recipe_access::core(*this);
   if (!core) return {};
-  const auto can = core->read(&detail::session_course::capabilities);
+  const auto can = core->read(&detail::session_manager::capabilities);
   return {.persistent_watches = can.persistent_watches,
           .multi_read = can.multi_read,
           .tls = can.tls,

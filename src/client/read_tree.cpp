@@ -1,9 +1,9 @@
 #include <algorithm>
 #include <deque>
 
-#include "client/compound.hpp"
 #include "client/core/access.hpp"
 #include "client/multi_read.hpp"
+#include "client/multi_step_operation.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/tree.hpp"
 
@@ -21,10 +21,11 @@ bool path_before(const tree_node& a, const tree_node& b) noexcept {
 ///
 /// The stats give the size of each batch in advance. A guess would not do, because a reply that is too large costs the
 /// connection, and the client's other calls wait behind all the data that is in flight.
-class tree_reader final : public detail::compound<std::vector<tree_node>> {
+class tree_reader final : public detail::multi_step_operation<std::vector<tree_node>> {
  public:
   tree_reader(const operations& client, std::string path, read_tree_options how, call_options wait)
-      : compound(detail::on_step_strand(client), "read_tree", std::move(path), std::move(wait)), how_(how) {}
+      : multi_step_operation(detail::on_step_strand(client), "read_tree", std::move(path), std::move(wait)),
+        how_(how) {}
 
  private:
   struct listed {
@@ -45,10 +46,10 @@ class tree_reader final : public detail::compound<std::vector<tree_node>> {
     }
     known_ = 1;
     unlisted_.push_back(path());
-    go_on();
+    send_next();
   }
 
-  void go_on() {
+  void send_next() {
     while (!ended() && is_batch_due()) read_batch();
     while (!ended() && !unlisted_.empty() && has_room()) {
       list(std::move(unlisted_.back()));
@@ -84,11 +85,11 @@ class tree_reader final : public detail::compound<std::vector<tree_node>> {
       } else {
         take({.path = std::move(which), .data = {}, .stat = answer->stat}, answer->names);
       }
-      go_on();
+      send_next();
     };
-    read<child_list>(
-        [this, which = std::move(which)](auto done) { steps().async_children(which, std::move(done), {}, rest()); },
-        std::move(on_listed));
+    read<child_list>([this, which = std::move(which)](
+                         auto done) { steps().async_children(which, std::move(done), {}, remaining()); },
+                     std::move(on_listed));
   }
 
   void read_batch() {
@@ -113,9 +114,9 @@ class tree_reader final : public detail::compound<std::vector<tree_node>> {
       reading_ -= batch.size();
       reading_bytes_ -= bytes;
       for (std::size_t i = 0; i < batch.size(); ++i) on_content(std::move(batch[i]), std::move((*answer)[i]));
-      go_on();
+      send_next();
     };
-    detail::async_get_batch(steps(), std::move(paths), step<contents>(std::move(on_read)), rest());
+    detail::async_get_batch(steps(), std::move(paths), step<contents>(std::move(on_read)), remaining());
   }
 
   void on_content(listed one, result<node> content) {
@@ -148,9 +149,9 @@ class tree_reader final : public detail::compound<std::vector<tree_node>> {
       } else {
         skip(which, answer.error());
       }
-      go_on();
+      send_next();
     };
-    read<stat_t>([this, which](auto done) { steps().async_exists(which, std::move(done), {}, rest()); },
+    read<stat_t>([this, which](auto done) { steps().async_exists(which, std::move(done), {}, remaining()); },
                  std::move(on_looked));
   }
 
@@ -177,7 +178,7 @@ result<std::vector<tree_node>> sorted(result<std::vector<tree_node>> nodes) {
 
 result<std::vector<tree_node>> read_tree(const operations& client, std::string path, read_tree_options how,
                                          call_options wait) {
-  return sorted(detail::block_on_compound<std::vector<tree_node>>(client, "read_tree", [&] {
+  return sorted(detail::block_on_multi_step<std::vector<tree_node>>(client, "read_tree", [&] {
     return std::make_shared<tree_reader>(client, std::move(path), how, std::move(wait));
   }));
 }
@@ -187,7 +188,7 @@ void async_read_tree(const operations& client, std::string path, read_tree_optio
   auto in_order = [done = std::move(done)](result<std::vector<tree_node>> nodes) mutable {
     if (done) done(sorted(std::move(nodes)));
   };
-  detail::start_compound<std::vector<tree_node>>(
+  detail::start_multi_step<std::vector<tree_node>>(
       client, "read_tree", handler<std::vector<tree_node>>(std::move(in_order)),
       [&] { return std::make_shared<tree_reader>(client, std::move(path), how, std::move(wait)); });
 }

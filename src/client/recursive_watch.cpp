@@ -9,7 +9,7 @@ void detail::async_watch_tree(const operations& from, std::string root, watch_ha
                               std::weak_ptr<const void> owner, handler<void> done) {
   handled<void>(from, "watch_tree", std::move(done), [&](const auto& core, handler<void> handle, delivery to) {
     auto refused = why_refuse_path("watch_tree", root);
-    if (!core->read(&detail::session_course::capabilities).persistent_watches)
+    if (!core->read(&detail::session_manager::capabilities).persistent_watches)
       refused.emplace(errc::unsupported, "watch_tree", root);
     auto one = make_call<void>(
         wire::opcode::add_watch, "watch_tree", std::move(root), std::move(handle),

@@ -1,8 +1,8 @@
 #include <list>
 
-#include "client/compound.hpp"
 #include "client/core/access.hpp"
 #include "client/holder_names.hpp"
+#include "client/multi_step_operation.hpp"
 #include "core/log_line.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/tree.hpp"
@@ -15,10 +15,11 @@ namespace {
 /// reads only in these two cases.
 ///
 /// If many znodes are ready, they share a transaction. The znodes of a rejected transaction are deleted one at a time.
-class tree_remover final : public detail::compound<void> {
+class tree_remover final : public detail::multi_step_operation<void> {
  public:
   tree_remover(const operations& client, std::string path, tree_options how, call_options wait)
-      : compound(detail::on_step_strand(client), "remove_tree", std::move(path), std::move(wait)), how_(how) {}
+      : multi_step_operation(detail::on_step_strand(client), "remove_tree", std::move(path), std::move(wait)),
+        how_(how) {}
 
  private:
   struct job;
@@ -46,7 +47,7 @@ class tree_remover final : public detail::compound<void> {
       return fail(error(errc::invalid_argument, name(), path(), "max_in_flight: must be at least 1"));
     }
     add(path(), std::nullopt);
-    go_on();
+    send_next();
   }
 
   void add(std::string which, std::optional<place> parent) {
@@ -55,7 +56,7 @@ class tree_remover final : public detail::compound<void> {
 
   // Takes the newest job first, which is depth first. The queue then holds the siblings along one path, and not a whole
   // level.
-  void go_on() {
+  void send_next() {
     if (is_walking_ && ready_.empty() && outstanding() == 0) {
       if (const auto own = core_->grants_in(path()); !own.empty()) {
         return refuse(own.front()->from().path,
@@ -98,17 +99,17 @@ class tree_remover final : public detail::compound<void> {
       } else {
         on_removed(batch, answer ? result<void>() : answer.error());
       }
-      go_on();
+      send_next();
     };
-    steps().async_commit(std::move(all), write_step<results>(std::move(on_committed)), rest());
+    steps().async_commit(std::move(all), write_step<results>(std::move(on_committed)), remaining());
   }
 
   void remove(place which) {
     auto on_answer = [this, which](const result<void>& answer) {
       on_removed({which}, answer);
-      go_on();
+      send_next();
     };
-    steps().async_remove(which->path, any_version, write_step<void>(on_answer), rest());
+    steps().async_remove(which->path, any_version, write_step<void>(on_answer), remaining());
   }
 
   // The deletions do not use write(), because another session may take a znode's name before a retry.
@@ -121,9 +122,9 @@ class tree_remover final : public detail::compound<void> {
       try_again(all.front(), true);
     } else if (detail::is_temporary(answer.error().code())) {
       for (const auto one : all) one->seen = one->seen || answer.error().outcome() == outcome::unknown;
-      pause(detail::retry_pause(steps(), all.front()->failures++), [this, all] {
+      sleep(detail::retry_pause(steps(), all.front()->failures++), [this, all] {
         for (const auto one : all) try_again(one, !how_.including_ephemerals);
-        go_on();
+        send_next();
       });
     } else {
       on_failed(all.front(), answer.error());
@@ -138,7 +139,7 @@ class tree_remover final : public detail::compound<void> {
   void list(place which) {
     auto send = [this, which](handler<child_list> done) {
       if (is_walking_ && !which->parent) done = after_sync(std::move(done));
-      steps().async_children(which->path, std::move(done), {}, rest());
+      steps().async_children(which->path, std::move(done), {}, remaining());
     };
     read<child_list>(send, [this, which](const result<child_list>& answer) {
       if (answer) {
@@ -148,7 +149,7 @@ class tree_remover final : public detail::compound<void> {
       } else {
         on_failed(which, answer.error());
       }
-      go_on();
+      send_next();
     });
   }
 
@@ -157,7 +158,7 @@ class tree_remover final : public detail::compound<void> {
   handler<child_list> after_sync(handler<child_list> done) {
     const auto synced = std::make_shared<result<void>>();
     steps().async_sync(
-        path(), [synced](result<void> answer) { *synced = std::move(answer); }, rest());
+        path(), [synced](result<void> answer) { *synced = std::move(answer); }, remaining());
     return [synced, done = std::move(done)](result<child_list> answer) mutable {
       done(*synced ? std::move(answer) : result<child_list>(synced->error()));
     };
@@ -165,10 +166,10 @@ class tree_remover final : public detail::compound<void> {
 
   // A client may delete a leaf that it may not read. Some servers still show the metadata of such a znode.
   void look(place which) {
-    read<stat_t>([this, which](auto done) { steps().async_exists(which->path, std::move(done), {}, rest()); },
+    read<stat_t>([this, which](auto done) { steps().async_exists(which->path, std::move(done), {}, remaining()); },
                  [this, which](const result<stat_t>& answer) {
                    on_looked(which, answer);
-                   go_on();
+                   send_next();
                  });
   }
 
@@ -236,14 +237,14 @@ class tree_remover final : public detail::compound<void> {
 }  // namespace
 
 result<void> remove_tree(const operations& client, std::string path, tree_options how, call_options wait) {
-  return detail::block_on_compound<void>(client, "remove_tree", [&] {
+  return detail::block_on_multi_step<void>(client, "remove_tree", [&] {
     return std::make_shared<tree_remover>(client, std::move(path), how, std::move(wait));
   });
 }
 
 void async_remove_tree(const operations& client, std::string path, tree_options how, handler<void> done,
                        call_options wait) {
-  detail::start_compound<void>(client, "remove_tree", std::move(done), [&] {
+  detail::start_multi_step<void>(client, "remove_tree", std::move(done), [&] {
     return std::make_shared<tree_remover>(client, std::move(path), how, std::move(wait));
   });
 }

@@ -1,26 +1,26 @@
 #include "client/retried_read.hpp"
 
-#include "client/compound.hpp"
+#include "client/multi_step_operation.hpp"
 
 namespace zkr::detail {
 namespace {
 
 template <typename Answer>
-class single_reader final : public compound<Answer> {
+class single_reader final : public multi_step_operation<Answer> {
  public:
   static constexpr bool reads_data = std::is_same_v<Answer, node>;
   static constexpr std::string_view operation = reads_data ? "get" : "children";
 
   single_reader(const operations& client, std::string path, call_options wait)
-      : compound<Answer>(on_step_strand(client), operation, std::move(path), std::move(wait)) {}
+      : multi_step_operation<Answer>(on_step_strand(client), operation, std::move(path), std::move(wait)) {}
 
  private:
   void begin() override {
     auto send = [this](handler<Answer> done) {
       if constexpr (reads_data) {
-        this->steps().async_get(this->path(), std::move(done), {}, this->rest());
+        this->steps().async_get(this->path(), std::move(done), {}, this->remaining());
       } else {
-        this->steps().async_children(this->path(), std::move(done), {}, this->rest());
+        this->steps().async_children(this->path(), std::move(done), {}, this->remaining());
       }
     };
     this->template read<Answer>(send, [this](result<Answer> answer) { this->end(std::move(answer)); });
@@ -29,14 +29,14 @@ class single_reader final : public compound<Answer> {
 
 template <typename Answer>
 result<Answer> read_and_wait(const operations& client, std::string path, call_options wait) {
-  return block_on_compound<Answer>(client, single_reader<Answer>::operation, [&] {
+  return block_on_multi_step<Answer>(client, single_reader<Answer>::operation, [&] {
     return std::make_shared<single_reader<Answer>>(client, std::move(path), std::move(wait));
   });
 }
 
 template <typename Answer>
 void start_single_read(const operations& client, std::string path, handler<Answer> done, call_options wait) {
-  start_compound<Answer>(client, single_reader<Answer>::operation, std::move(done), [&] {
+  start_multi_step<Answer>(client, single_reader<Answer>::operation, std::move(done), [&] {
     return std::make_shared<single_reader<Answer>>(client, std::move(path), std::move(wait));
   });
 }

@@ -33,7 +33,7 @@ class timer_state final : public session_listener, public std::enable_shared_fro
 
   struct pending {
     std::weak_ptr<handler<void>> finish;  ///< The scheduled task owns it.
-    scheduler::timer alarm = 0;
+    scheduler::timer scheduled = 0;
   };
 
   void add(time_point at, handler<void> done, const call_options& wait) {
@@ -42,7 +42,7 @@ class timer_state final : public session_listener, public std::enable_shared_fro
     if (!std::exchange(listens_, true)) core_->listen(shared_from_this());
     const auto id = ++last_id_;
     auto ended = [self = shared_from_this(), id, done = std::move(done)](result<void> how) mutable {
-      self->core_->runtime().clock().cancel(self->pending_.extract(id).mapped().alarm);
+      self->core_->runtime().clock().cancel(self->pending_.extract(id).mapped().scheduled);
       done(std::move(how));
     };
     recipes::limit(client_, name, std::move(ended), wait, [&](handler<void> limited) {

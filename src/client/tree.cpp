@@ -1,18 +1,18 @@
 #include "zkrecipes/tree.hpp"
 
-#include "client/compound.hpp"
+#include "client/multi_step_operation.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr {
 namespace {
 
-using detail::compound;
+using detail::multi_step_operation;
 
 /// Creates all znodes of a path with pipelined requests. The creates of existing znodes fail with `node_exists`.
-class path_maker final : public compound<void> {
+class path_maker final : public multi_step_operation<void> {
  public:
   path_maker(const operations& client, std::string path, directory_options how, call_options wait)
-      : compound(detail::on_step_strand(client), "ensure_path", std::move(path), std::move(wait)),
+      : multi_step_operation(detail::on_step_strand(client), "ensure_path", std::move(path), std::move(wait)),
         how_(std::move(how)) {}
 
  private:
@@ -31,7 +31,7 @@ class path_maker final : public compound<void> {
       if (answer.error().code() == errc::no_node) return make();
       fail(answer.error());
     };
-    read<stat_t>([this](auto done) { steps().async_exists(path(), std::move(done), {}, rest()); }, on_looked);
+    read<stat_t>([this](auto done) { steps().async_exists(path(), std::move(done), {}, remaining()); }, on_looked);
   }
 
   void make() {
@@ -42,7 +42,7 @@ class path_maker final : public compound<void> {
     problems_.assign(paths.size(), std::nullopt);
     for (std::size_t depth = 0; depth < paths.size(); ++depth) {
       auto create = [this, which = paths[paths.size() - 1 - depth]](auto done) {
-        steps().async_create(which, {}, {.mode = how_.mode, .acl = how_.acl}, std::move(done), rest());
+        steps().async_create(which, {}, {.mode = how_.mode, .acl = how_.acl}, std::move(done), remaining());
       };
       write<created>(std::move(create), [this, depth](const result<created>& answer) { on_created(depth, answer); });
     }
@@ -71,11 +71,11 @@ class path_maker final : public compound<void> {
   bool lost_ = false;
 };
 
-class create_maker final : public compound<created> {
+class create_maker final : public multi_step_operation<created> {
  public:
   create_maker(const operations& client, std::string path, std::string data, create_options options,
                directory_options parents, call_options wait)
-      : compound(detail::on_step_strand(client), "create_with_parents", std::move(path), std::move(wait)),
+      : multi_step_operation(detail::on_step_strand(client), "create_with_parents", std::move(path), std::move(wait)),
         data_(std::move(data)),
         options_(std::move(options)),
         parents_(std::move(parents)) {}
@@ -88,12 +88,12 @@ class create_maker final : public compound<created> {
       if (answer.error().code() != errc::no_node || parent.size() <= 1) return fail(answer.error());
       make_parents(std::string(parent));
     };
-    write<created>([this](auto done) { steps().async_create(path(), data_, options_, std::move(done), rest()); },
+    write<created>([this](auto done) { steps().async_create(path(), data_, options_, std::move(done), remaining()); },
                    on_created);
   }
 
   void make_parents(std::string parent) {
-    std::make_shared<path_maker>(steps(), std::move(parent), parents_, rest())
+    std::make_shared<path_maker>(steps(), std::move(parent), parents_, remaining())
         ->run(write_step<void>([this](const result<void>& made) {
           if (!made) return fail(made.error());
           begin();  // If a container has been deleted again, this repeats the steps.
@@ -108,21 +108,21 @@ class create_maker final : public compound<created> {
 }  // namespace
 
 result<void> ensure_path(const operations& client, std::string path, directory_options how, call_options wait) {
-  return detail::block_on_compound<void>(client, "ensure_path", [&] {
+  return detail::block_on_multi_step<void>(client, "ensure_path", [&] {
     return std::make_shared<path_maker>(client, std::move(path), std::move(how), std::move(wait));
   });
 }
 
 void async_ensure_path(const operations& client, std::string path, directory_options how, handler<void> done,
                        call_options wait) {
-  detail::start_compound<void>(client, "ensure_path", std::move(done), [&] {
+  detail::start_multi_step<void>(client, "ensure_path", std::move(done), [&] {
     return std::make_shared<path_maker>(client, std::move(path), std::move(how), std::move(wait));
   });
 }
 
 result<created> create_with_parents(const operations& client, std::string path, std::string data,
                                     create_options options, directory_options parents, call_options wait) {
-  return detail::block_on_compound<created>(client, "create_with_parents", [&] {
+  return detail::block_on_multi_step<created>(client, "create_with_parents", [&] {
     return std::make_shared<create_maker>(client, std::move(path), std::move(data), std::move(options),
                                           std::move(parents), std::move(wait));
   });
@@ -130,7 +130,7 @@ result<created> create_with_parents(const operations& client, std::string path, 
 
 void async_create_with_parents(const operations& client, std::string path, std::string data, create_options options,
                                directory_options parents, handler<created> done, call_options wait) {
-  detail::start_compound<created>(client, "create_with_parents", std::move(done), [&] {
+  detail::start_multi_step<created>(client, "create_with_parents", std::move(done), [&] {
     return std::make_shared<create_maker>(client, std::move(path), std::move(data), std::move(options),
                                           std::move(parents), std::move(wait));
   });

@@ -8,8 +8,8 @@
 #include "client/calls/classify.hpp"
 #include "client/core/access.hpp"
 #include "client/core/client_core.hpp"
-#include "client/fence.hpp"
 #include "client/watch/subscription_state.hpp"
+#include "client/write_barrier.hpp"
 
 namespace zkr::detail {
 namespace {
@@ -196,13 +196,13 @@ class node_watcher final : public subscription_state,
       return true;
     }
     reading_ = true;
-    async_fence(operations(core, core->inner_executor(), generation_), path_,
-                when_answered<void>([](node_watcher& self, const result<void>& passed) {
-                  self.reading_ = false;
-                  if (passed) self.trusted_generation_ = self.generation_;
-                  passed || passed.error().code() == errc::connection_loss ? self.read()
-                                                                           : self.on_problem(passed.error());
-                }));
+    async_write_barrier(operations(core, core->inner_executor(), generation_), path_,
+                        when_answered<void>([](node_watcher& self, const result<void>& passed) {
+                          self.reading_ = false;
+                          if (passed) self.trusted_generation_ = self.generation_;
+                          passed || passed.error().code() == errc::connection_loss ? self.read()
+                                                                                   : self.on_problem(passed.error());
+                        }));
     return false;
   }
 

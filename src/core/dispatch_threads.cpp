@@ -21,48 +21,48 @@ using namespace std::chrono_literals;
 
 // Start another thread if work is queued and no task has started for this long. The running tasks are then blocking or
 // computing for a long time.
-constexpr auto patience = 5ms;
-constexpr auto longest_rest = 200ms;  // the idle time after which an extra thread exits
-constexpr int least_looks = 4;
-constexpr int most_looks = 50;  // spins that cost about as much as sleeping and being woken
+constexpr auto stall_timeout = 5ms;
+constexpr auto idle_timeout = 200ms;  // the idle time after which an extra thread exits
+constexpr int min_spins = 4;
+constexpr int max_spins = 50;  // spins that cost about as much as sleeping and being woken
 
 }  // namespace
 
-class dispatch_threads::crew : public std::enable_shared_from_this<crew> {
+class dispatch_threads::pool : public std::enable_shared_from_this<pool> {
  public:
-  crew(scheduler& clock, std::string_view name, void (*begin)()) : clock_(clock), name_(name), begin_(begin) {}
+  pool(scheduler& clock, std::string_view name, void (*begin)()) : clock_(clock), name_(name), begin_(begin) {}
 
   void execute(unique_function<void()> work) {
     if (process_number() != process_) return;  // a forked child has no threads to run it
-    bool look = false;
+    bool needs_check = false;
     // Keeps the pool alive, because the work may destroy it before the notification.
     std::shared_ptr<std::condition_variable> called;
     {
       const std::scoped_lock lock(mutex_);
       waiting_.push(std::move(work));
       any_.store(true, std::memory_order_relaxed);
-      if (!resting_.empty()) {
+      if (!idle_.empty()) {
         // Wake the thread that became idle last. One thread then does all the work if it can, and the others exit.
-        resting_.back()->called = true;
-        called = {shared_from_this(), &resting_.back()->changed};
-        resting_.pop_back();
+        idle_.back()->called = true;
+        called = {shared_from_this(), &idle_.back()->changed};
+        idle_.pop_back();
       } else if (!std::exchange(watched_, true)) {
         begun_before_ = begun_;
-        look = true;
+        needs_check = true;
       }
     }
     if (called) called->notify_one();  // outside the mutex, which the woken thread needs first
-    if (look) look_later();
+    if (needs_check) schedule_stall_check();
   }
 
   void add_thread() {
     const std::scoped_lock lock(mutex_);
     if (ending_) return;
-    auto place = std::find_if(members_.begin(), members_.end(), [](const member& one) { return !one.there; });
-    if (place == members_.end()) place = members_.emplace(members_.end());
+    auto place = std::find_if(workers_.begin(), workers_.end(), [](const worker& one) { return !one.is_running; });
+    if (place == workers_.end()) place = workers_.emplace(workers_.end());
     if (place->thread.joinable()) place->thread.join();  // it has exited, and takes no more locks
     place->thread = start_thread(name_, [this, self = &*place] { run(*self); });
-    place->there = true;
+    place->is_running = true;
     ++count_;
   }
 
@@ -70,10 +70,10 @@ class dispatch_threads::crew : public std::enable_shared_from_this<crew> {
     {
       const std::scoped_lock lock(mutex_);
       ending_ = true;
-      for (member* const one : resting_) one->changed.notify_one();
+      for (worker* const one : idle_) one->changed.notify_one();
     }
     // No threads are added any more, so the list can be read without the mutex.
-    for (auto& one : members_) {
+    for (auto& one : workers_) {
       if (one.thread.joinable()) one.thread.join();
     }
   }
@@ -82,8 +82,8 @@ class dispatch_threads::crew : public std::enable_shared_from_this<crew> {
     const std::scoped_lock lock(mutex_);
     return count_;
   }
-  [[nodiscard]] static const crew*& of_this_thread() noexcept {
-    thread_local const crew* mine = nullptr;
+  [[nodiscard]] static const pool*& of_this_thread() noexcept {
+    thread_local const pool* mine = nullptr;
     return mine;
   }
 
@@ -97,8 +97,8 @@ class dispatch_threads::crew : public std::enable_shared_from_this<crew> {
       if (next_ == all_.size()) {
         all_.clear();
         next_ = 0;
-        if (all_.capacity() > most_room_kept) std::vector<unique_function<void()>>().swap(all_);
-      } else if (next_ >= most_room_kept && 2 * next_ >= all_.size()) {  // the queue never drains, so compact it
+        if (all_.capacity() > max_kept_capacity) std::vector<unique_function<void()>>().swap(all_);
+      } else if (next_ >= max_kept_capacity && 2 * next_ >= all_.size()) {  // the queue never drains, so compact it
         all_.erase(all_.begin(), all_.begin() + static_cast<std::ptrdiff_t>(std::exchange(next_, 0)));
       }
       return first;
@@ -106,30 +106,30 @@ class dispatch_threads::crew : public std::enable_shared_from_this<crew> {
     [[nodiscard]] std::size_t size() const noexcept { return all_.size() - next_; }
 
    private:
-    static constexpr std::size_t most_room_kept = 1024;  // tasks; a larger capacity is freed after a burst
+    static constexpr std::size_t max_kept_capacity = 1024;  // tasks; a larger capacity is freed after a burst
     std::vector<unique_function<void()>> all_;
     std::size_t next_ = 0;
   };
 
-  struct member {
+  struct worker {
     std::condition_variable changed;
     std::thread thread;
-    bool called = false;  // set by the thread that removes it from resting_
-    bool there = false;
+    bool called = false;  // set by the thread that removes it from idle_
+    bool is_running = false;
   };
 
-  void run(member& self) {
+  void run(worker& self) {
     of_this_thread() = this;
     begin_();
-    int looks = least_looks;
+    int spins = min_spins;
     for (;;) {
-      look_for_work(looks);
+      spin_for_work(spins);
       unique_function<void()> work;
       {
         std::unique_lock lock(mutex_);
         while (waiting_.size() == 0) {
           if (ending_) return;
-          if (!rest(self, lock)) return leave(self, lock);
+          if (!wait_for_work(self, lock)) return leave(self, lock);
         }
         work = waiting_.pop();
         ++begun_;
@@ -141,52 +141,52 @@ class dispatch_threads::crew : public std::enable_shared_from_this<crew> {
 
   /// Spins briefly for more work before sleeping. The number of spins grows after a success, and shrinks
   /// after a failure.
-  void look_for_work(int& looks) const {
-    for (int i = 0; i < looks; ++i) {
+  void spin_for_work(int& spins) const {
+    for (int i = 0; i < spins; ++i) {
       if (any_.load(std::memory_order_relaxed)) {
-        looks = std::min(2 * looks, most_looks);
+        spins = std::min(2 * spins, max_spins);
         return;
       }
       relax();
     }
-    looks = std::max(looks / 2, least_looks);
+    spins = std::max(spins / 2, min_spins);
   }
 
   /// Sleeps until there is work. Returns false if the thread should exit, because it timed out as an extra idle thread.
-  bool rest(member& self, std::unique_lock<std::mutex>& lock) {
-    const bool alone = resting_.empty();
+  bool wait_for_work(worker& self, std::unique_lock<std::mutex>& lock) {
+    const bool alone = idle_.empty();
     self.called = false;
-    resting_.push_back(&self);
+    idle_.push_back(&self);
     const auto wanted = [&] { return self.called || ending_; };
     if (alone) {
       self.changed.wait(lock, wanted);
       return true;
     }
-    if (self.changed.wait_for(lock, longest_rest, wanted)) return true;
-    std::erase(resting_, &self);
+    if (self.changed.wait_for(lock, idle_timeout, wanted)) return true;
+    std::erase(idle_, &self);
     return false;
   }
 
   /// A thread's last step. The next thread that exits or starts joins it, which frees its stack.
-  void leave(member& self, std::unique_lock<std::mutex>& lock) {
+  void leave(worker& self, std::unique_lock<std::mutex>& lock) {
     std::vector<std::thread> left;
-    for (auto& one : members_) {
-      if (!one.there && one.thread.joinable()) left.push_back(std::move(one.thread));
+    for (auto& one : workers_) {
+      if (!one.is_running && one.thread.joinable()) left.push_back(std::move(one.thread));
     }
-    self.there = false;
+    self.is_running = false;
     --count_;
     lock.unlock();
     for (auto& one : left) one.join();
   }
 
-  void look_later() {
-    clock_.schedule(deadline_after(clock_.now(), patience), [weak = weak_from_this()] {
-      if (const auto self = weak.lock()) self->look_after();
+  void schedule_stall_check() {
+    clock_.schedule(deadline_after(clock_.now(), stall_timeout), [weak = weak_from_this()] {
+      if (const auto self = weak.lock()) self->check_for_stall();
     });
   }
 
   /// Runs on the clock's thread. Adds threads if no task has started since the last check.
-  void look_after() {
+  void check_for_stall() {
     std::size_t wanted = 0;
     {
       const std::scoped_lock lock(mutex_);
@@ -201,7 +201,7 @@ class dispatch_threads::crew : public std::enable_shared_from_this<crew> {
       for (std::size_t i = 0; i < wanted; ++i) add_thread();
     } catch (const std::system_error&) {  // no thread can be created now; the next check retries
     }
-    look_later();
+    schedule_stall_check();
   }
 
   const unsigned process_ = process_number();
@@ -216,24 +216,24 @@ class dispatch_threads::crew : public std::enable_shared_from_this<crew> {
   std::uint64_t begun_before_ = 0;  // the value of begun_ at the last check
   bool watched_ = false;            // a check is scheduled
   bool ending_ = false;
-  std::list<member> members_;  // slots, which later threads reuse
-  std::vector<member*> resting_;
+  std::list<worker> workers_;  // slots, which later threads reuse
+  std::vector<worker*> idle_;
   std::size_t count_ = 0;  // the number of live threads
 };
 
 dispatch_threads::dispatch_threads(scheduler& clock, std::string_view thread_name, void (*begin)())
-    : crew_(std::make_shared<crew>(clock, thread_name, begin)) {
-  crew_->add_thread();
+    : pool_(std::make_shared<pool>(clock, thread_name, begin)) {
+  pool_->add_thread();
 }
 
 dispatch_threads::~dispatch_threads() { end(); }
 
-void dispatch_threads::end() { crew_->end(); }
+void dispatch_threads::end() { pool_->end(); }
 
-void dispatch_threads::execute(unique_function<void()> work) { crew_->execute(std::move(work)); }
+void dispatch_threads::execute(unique_function<void()> work) { pool_->execute(std::move(work)); }
 
-bool dispatch_threads::on_thread() const noexcept { return crew::of_this_thread() == crew_.get(); }
+bool dispatch_threads::on_thread() const noexcept { return pool::of_this_thread() == pool_.get(); }
 
-std::size_t dispatch_threads::count() const { return crew_->count(); }
+std::size_t dispatch_threads::count() const { return pool_->count(); }
 
 }  // namespace zkr::detail

@@ -29,8 +29,8 @@ class dispatch_threads final : public executor {
   [[nodiscard]] std::size_t count() const;
 
  private:
-  class crew;
-  const std::shared_ptr<crew> crew_;
+  class pool;
+  const std::shared_ptr<pool> pool_;
 };
 
 }  // namespace zkr::detail

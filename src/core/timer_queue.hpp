@@ -26,7 +26,7 @@ class timer_queue {
     auto& one = slots_[which];
     free_ = one.place;  // the next free slot
     one.work = std::move(work);
-    rise(heap_.size() - 1, {at, ++arrivals_, which});
+    sift_up(heap_.size() - 1, {at, ++arrivals_, which});
     return scheduler::timer{one.generation} << half | (which + 1);
   }
 
@@ -80,9 +80,9 @@ class timer_queue {
     heap_.pop_back();
     if (hole < heap_.size()) {
       if (hole > 0 && last.before(heap_[(hole - 1) / 2])) {
-        rise(hole, last);
+        sift_up(hole, last);
       } else {
-        sink(hole, last);
+        sift_down(hole, last);
       }
     }
     return work;
@@ -93,7 +93,7 @@ class timer_queue {
     slots_[one.slot].place = static_cast<std::uint32_t>(place);
   }
   /// Sifts `one` up from `hole` to its position in the heap.
-  void rise(std::size_t hole, const entry& one) noexcept {
+  void sift_up(std::size_t hole, const entry& one) noexcept {
     while (hole > 0) {
       const auto above = (hole - 1) / 2;
       if (!one.before(heap_[above])) break;
@@ -103,7 +103,7 @@ class timer_queue {
     put(hole, one);
   }
   /// Sifts `one` down from `hole` to its position in the heap.
-  void sink(std::size_t hole, const entry& one) noexcept {
+  void sift_down(std::size_t hole, const entry& one) noexcept {
     for (;;) {
       auto below = hole * 2 + 1;
       if (below >= heap_.size()) break;

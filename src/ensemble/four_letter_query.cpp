@@ -51,7 +51,7 @@ wire::stream::progress polled_stream::write(std::string_view bytes) {
   return {bytes.size(), false};  // The next read reports an error.
 }
 
-wire::ending polled_stream::why_over() const {
+wire::ending polled_stream::end_reason() const {
   return failed() ? wire::ending_of(error_) : wire::ending{.text = "closed the connection"};
 }
 
@@ -173,7 +173,7 @@ void four_letter_query::read() {
     if (!got.over) return;
     // Some servers reset the connection after a complete reply.
     if (!current_.text.empty() && !current_.text.starts_with(tls_alert)) return finish();
-    return fail_as_closed(stream_->why_over().text);
+    return fail_as_closed(stream_->end_reason().text);
   }
   current_.closed = true;
   fail("its reply is longer than 64 MiB");

@@ -34,7 +34,7 @@ class polled_stream final : public wire::stream {
   [[nodiscard]] progress read(char* into, std::size_t size) override;
   /// Always takes all bytes.
   [[nodiscard]] progress write(std::string_view bytes) override;
-  [[nodiscard]] wire::ending why_over() const override;
+  [[nodiscard]] wire::ending end_reason() const override;
   void close() override { socket_.reset(); }
 
  private:

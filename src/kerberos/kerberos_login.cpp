@@ -107,7 +107,7 @@ struct name {
 };
 
 /// Returns GSSAPI's message for an error.
-std::string words_for(OM_uint32 major, OM_uint32 minor) {
+std::string status_text(OM_uint32 major, OM_uint32 minor) {
   std::string all;
   for (const auto& [code, type] : {std::pair(minor, GSS_C_MECH_CODE), std::pair(major, GSS_C_GSS_CODE)}) {
     if (code == 0 || !all.empty()) continue;
@@ -122,7 +122,7 @@ std::string words_for(OM_uint32 major, OM_uint32 minor) {
   return all;
 }
 
-bool nobody_answers(OM_uint32 minor) {
+bool is_kdc_unreachable(OM_uint32 minor) {
   const auto code = static_cast<krb5_error_code>(minor);
   return code == KRB5_KDC_UNREACH || code == KRB5_REALM_CANT_RESOLVE;
 }
@@ -162,7 +162,7 @@ class kerberos_login final : public wire::sasl_login {
 
   step begin() override {
     const auto problem = find_tickets();
-    return problem ? *problem : go_on({});
+    return problem ? *problem : continue_handshake({});
   }
 
   step take(errc code, std::optional<std::string_view> token) override {
@@ -173,7 +173,7 @@ class kerberos_login final : public wire::sasl_login {
       return rejected("the server is not configured for SASL authentication, or has rejected the ticket");
     }
     switch (stage_) {
-      case stage::greeting: return go_on(*token);
+      case stage::greeting: return continue_handshake(*token);
       case stage::offered: return choose(*token);
       case stage::chosen: break;
     }
@@ -197,8 +197,8 @@ class kerberos_login final : public wire::sasl_login {
   }
 
   [[nodiscard]] step failed(OM_uint32 major, OM_uint32 minor) const {
-    return {nobody_answers(minor) || discard_tickets() ? kind::later : kind::unready,
-            "Kerberos authentication to " + server_.text + " failed: " + words_for(major, minor)};
+    return {is_kdc_unreachable(minor) || discard_tickets() ? kind::later : kind::unready,
+            "Kerberos authentication to " + server_.text + " failed: " + status_text(major, minor)};
   }
 
   /// Acquires the credentials for the configured principal or keytab. Without either, the library's defaults apply.
@@ -226,7 +226,7 @@ class kerberos_login final : public wire::sasl_login {
     return GSS_ERROR(major) ? std::optional(failed(major, minor)) : std::nullopt;
   }
 
-  step go_on(std::string_view token) {
+  step continue_handshake(std::string_view token) {
     OM_uint32 minor = 0;
     name to;
     auto text = view(server_.text);

@@ -2,10 +2,10 @@
 #include <map>
 #include <set>
 
-#include "client/compound.hpp"
 #include "client/core/access.hpp"
-#include "client/fence.hpp"
+#include "client/multi_step_operation.hpp"
 #include "client/request_rules.hpp"
+#include "client/write_barrier.hpp"
 #include "kit/settled_write.hpp"
 #include "zkrecipes/idempotent.hpp"
 #include "zkrecipes/path.hpp"
@@ -68,10 +68,10 @@ class marked_commit_machine final : public recipes::settled_machine {
 };
 
 /// Sends that machine's requests as the steps of a user's operation: within max_in_flight, one deadline and one session.
-class marked_commit final : public detail::compound<recipes::committed> {
+class marked_commit final : public detail::multi_step_operation<recipes::committed> {
  public:
   marked_commit(const operations& client, transaction writes, const created& marker, call_options wait)
-      : compound(detail::on_step_strand(client), idempotent_commit_name, marker.path, std::move(wait)),
+      : multi_step_operation(detail::on_step_strand(client), idempotent_commit_name, marker.path, std::move(wait)),
         machine_(std::move(writes), marker) {}
 
  private:
@@ -105,13 +105,14 @@ class marked_commit final : public detail::compound<recipes::committed> {
     const auto which = asked.tag;
     if (auto* all = std::get_if<recipes::commit>(&asked.operation)) {
       auto written = [this, which](const result<recipes::committed>& answer) { take(which, answer); };
-      steps().async_commit(std::move(all->writes), write_step<recipes::committed>(written), rest());
+      steps().async_commit(std::move(all->writes), write_step<recipes::committed>(written), remaining());
     } else if (auto* get = std::get_if<recipes::read_node>(&asked.operation)) {
-      steps().async_get(get->path, answered<node>(which), {}, rest());
+      steps().async_get(get->path, answered<node>(which), {}, remaining());
     } else if (auto* exists = std::get_if<recipes::check_exists>(&asked.operation)) {
-      steps().async_exists(exists->path, answered<stat_t>(which), {}, rest());
+      steps().async_exists(exists->path, answered<stat_t>(which), {}, remaining());
     } else {
-      detail::async_fence(steps(), std::get<recipes::fence>(asked.operation).path, answered<void>(which), rest());
+      detail::async_write_barrier(steps(), std::get<recipes::fence>(asked.operation).path, answered<void>(which),
+                                  remaining());
     }
   }
 
@@ -145,11 +146,11 @@ void start_marked_commit(const operations& client, transaction writes, const cre
 
 /// The steps of idempotent_commit(): create the marker, commit, read the results back if the reply was lost, and delete
 /// the marker.
-class resolved_commit final : public detail::compound<recipes::committed> {
+class resolved_commit final : public detail::multi_step_operation<recipes::committed> {
  public:
   resolved_commit(const operations& client, transaction writes, idempotent_commit_options options, call_options wait)
-      : compound(detail::on_step_strand(client), idempotent_commit_name, std::move(options.marker_parent),
-                 std::move(wait)),
+      : multi_step_operation(detail::on_step_strand(client), idempotent_commit_name, std::move(options.marker_parent),
+                             std::move(wait)),
         writes_(std::move(writes)) {}
 
  private:
@@ -172,7 +173,7 @@ class resolved_commit final : public detail::compound<recipes::committed> {
   void create_marker() {
     marker_ = join_path(path(), "_commit_" + recipes::random_uuid(steps()));
     auto made = step<created>([this](const result<created>& marker) { on_marker(marker); });
-    steps().async_create(marker_, {}, {.mode = create_mode::ephemeral}, std::move(made), rest());
+    steps().async_create(marker_, {}, {.mode = create_mode::ephemeral}, std::move(made), remaining());
   }
 
   void on_marker(const result<created>& marker) {
@@ -180,7 +181,7 @@ class resolved_commit final : public detail::compound<recipes::committed> {
       const auto& why = marker.error();
       if (why.outcome() == outcome::unknown) discard_marker();
       if (detail::is_temporary(why.code()))
-        return pause(detail::retry_pause(steps(), failed_markers_++), [this] { create_marker(); });
+        return sleep(detail::retry_pause(steps(), failed_markers_++), [this] { create_marker(); });
       const bool is_refusal = why.code() == errc::no_node || why.code() == errc::no_auth;
       return fail(is_refusal ? error(why.code(), name(), marker_,
                                      "cannot create the marker znode; set marker_parent to an existing znode under "
@@ -189,7 +190,7 @@ class resolved_commit final : public detail::compound<recipes::committed> {
     }
     auto ended =
         write_step<recipes::committed>([this](result<recipes::committed> all) { on_committed(std::move(all)); });
-    start_marked_commit(steps(), writes_, *marker, std::move(ended), rest());
+    start_marked_commit(steps(), writes_, *marker, std::move(ended), remaining());
   }
 
   void discard_marker() { detail::remove_in_background(steps(), marker_); }
@@ -232,7 +233,7 @@ class resolved_commit final : public detail::compound<recipes::committed> {
 
   template <typename React>
   void look_at(const std::string& which, React react) {
-    read<stat_t>([this, which](auto done) { steps().async_exists(which, std::move(done), {}, rest()); },
+    read<stat_t>([this, which](auto done) { steps().async_exists(which, std::move(done), {}, remaining()); },
                  std::move(react));
   }
 
@@ -258,7 +259,7 @@ class resolved_commit final : public detail::compound<recipes::committed> {
       std::sort(search.candidates.begin(), search.candidates.end());
       check_newest_candidate(search);
     };
-    read<child_list>([this, parent](auto done) { steps().async_children(parent, std::move(done), {}, rest()); },
+    read<child_list>([this, parent](auto done) { steps().async_children(parent, std::move(done), {}, remaining()); },
                      std::move(take));
   }
 
@@ -295,14 +296,14 @@ class resolved_commit final : public detail::compound<recipes::committed> {
 
 result<std::vector<transaction_result>> idempotent_commit(const operations& client, transaction writes,
                                                           idempotent_commit_options options, call_options wait) {
-  return detail::block_on_compound<recipes::committed>(client, idempotent_commit_name, [&] {
+  return detail::block_on_multi_step<recipes::committed>(client, idempotent_commit_name, [&] {
     return std::make_shared<resolved_commit>(client, std::move(writes), std::move(options), std::move(wait));
   });
 }
 
 void async_idempotent_commit(const operations& client, transaction writes, idempotent_commit_options options,
                              handler<std::vector<transaction_result>> done, call_options wait) {
-  detail::start_compound<recipes::committed>(client, idempotent_commit_name, std::move(done), [&] {
+  detail::start_multi_step<recipes::committed>(client, idempotent_commit_name, std::move(done), [&] {
     return std::make_shared<resolved_commit>(client, std::move(writes), std::move(options), std::move(wait));
   });
 }

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "client/calls/classify.hpp"
-#include "client/compound.hpp"
+#include "client/multi_step_operation.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
 #include "zkrecipes/recipes/kit/contender_data.hpp"
@@ -15,10 +15,11 @@ namespace {
 
 /// Reads the holder's znode again and again, and takes the step that is due. Every step may be repeated, so a lost reply
 /// needs no handling of its own.
-class lock_breaker final : public compound<break_result> {
+class lock_breaker final : public multi_step_operation<break_result> {
  public:
   lock_breaker(operations client, break_request request)
-      : compound(std::move(client), "break", request.path, {.timeout = duration::max(), .stop = request.stop}),
+      : multi_step_operation(std::move(client), "break", request.path,
+                             {.timeout = duration::max(), .stop = request.stop}),
         request_(std::move(request)) {}
 
  private:
@@ -71,15 +72,15 @@ class lock_breaker final : public compound<break_result> {
   void take_step() {
     if (!asked_at_) return on_asked();
     const auto now = recipes::clock_now(steps());
-    if (now - *asked_at_ < patience()) return wait();
+    if (now - *asked_at_ < holder_timeout()) return wait();
     if (!request_.lease) return finish(break_result::unanswered);
-    if (is_claim() || (mark_ && now - mark_->since >= patience())) return delete_znode();
-    (now - *asked_at_) / 2 < patience() ? wait() : finish(break_result::overwritten);
+    if (is_claim() || (mark_ && now - mark_->since >= holder_timeout())) return delete_znode();
+    (now - *asked_at_) / 2 < holder_timeout() ? wait() : finish(break_result::overwritten);
   }
 
   /// A lease is over within the session timeout. Without `lease`, the break may have to wait for the session to expire. That
   /// takes up to a tick more, and a tick can be half of the timeout.
-  [[nodiscard]] duration patience() const {
+  [[nodiscard]] duration holder_timeout() const {
     const auto timeout = request_.lease ? *request_.lease : request_.longest_session();
     return timeout + timeout / 10 + (request_.lease ? duration::zero() : timeout / 2);
   }
@@ -150,7 +151,7 @@ class lock_breaker final : public compound<break_result> {
   }
 
   void wait() {
-    pause(was_erased_ ? short_poll_interval : poll_interval, [this] { poll(); });
+    sleep(was_erased_ ? short_poll_interval : poll_interval, [this] { poll(); });
   }
 
   [[nodiscard]] static bool is_transient(const error& why) noexcept {

@@ -35,8 +35,9 @@ std::shared_ptr<void> client_object(const operations& client, const void* key, s
 
 bool is_ahead_of_servers(const operations& client, std::int64_t zxid) {
   const auto& core = recipe_access::core(client);
-  const auto reached =
-      core && core->read(&detail::session_course::capabilities).exact_zxid ? core->read(&session_course::last_zxid) : 0;
+  const auto reached = core && core->read(&detail::session_manager::capabilities).exact_zxid
+                           ? core->read(&session_manager::last_zxid)
+                           : 0;
   return reached > 0 && reached < zxid;
 }
 
@@ -158,7 +159,7 @@ class limited final : public detail::completion, public std::enable_shared_from_
 
 }  // namespace
 
-bool worth_another_try(const error& grant_ended) noexcept {
+bool is_retryable_loss(const error& grant_ended) noexcept {
   switch (grant_ended.code()) {
     case errc::ownership_lost:
     case errc::no_node:

@@ -177,7 +177,7 @@ void settled_machine::lose_grant(const error& why) {
   if (!std::exchange(has_grant_, false)) return;
   if (was_granted_) blame(own_error(errc::ownership_lost, why.message()));
   // Without a recorded error, is_over() stays false, and the derived class may try again with a new znode.
-  if (!worth_another_try(why)) blame(why);
+  if (!is_retryable_loss(why)) blame(why);
   on_grant_ended();
 }
 

@@ -252,7 +252,7 @@ void settled_machine::settled_write::on_written(settled<reply_value> written) {
 
 void settled_machine::settled_write::on_listed(settled<child_list> directory) {
   if (directory.is(errc::no_node)) return on_missing();
-  if (!directory) return cannot_tell(directory.error());
+  if (!directory) return fail_as_unknown(directory.error());
   const auto& names = directory->names;
   const auto ours = std::find_if(names.begin(), names.end(),
                                  [stem = node_name(witness())](const auto& name) { return name.starts_with(stem); });
@@ -268,14 +268,14 @@ void settled_machine::settled_write::on_listed(settled<child_list> directory) {
     if (is_ephemeral() && found.is(errc::no_node)) return on_missing();
     // The machine gets an error and will not use the znode, which would block other clients.
     if (is_ephemeral() && name_is_unique_) of_.discard(path);
-    cannot_tell(found.error());
+    fail_as_unknown(found.error());
   });
   send_followers();
 }
 
 void settled_machine::settled_write::judge_create(settled<node> found) {
   if (found.is(errc::no_node)) return on_missing();
-  if (!found) return cannot_tell(found.error());
+  if (!found) return fail_as_unknown(found.error());
   // A later write has replaced the data by which the create would be recognized.
   if (found->stat.version != 0) {
     return refuse(errc::node_exists, outcome::unknown, "the znode has been modified since it was created");
@@ -288,7 +288,7 @@ void settled_machine::settled_write::judge_create(settled<node> found) {
 
 void settled_machine::settled_write::judge_set(settled<node> found) {
   // This includes `no_node`, because the write may have been applied before the znode was deleted.
-  if (!found) return cannot_tell(found.error());
+  if (!found) return fail_as_unknown(found.error());
   const auto& now = found->stat;
   if (now.czxid != seen_.czxid)
     return refuse(errc::no_node, outcome::unknown, "the znode was deleted and created again");
@@ -301,7 +301,7 @@ void settled_machine::settled_write::judge_set(settled<node> found) {
 }
 
 void settled_machine::settled_write::judge_remove(settled<stat_t> found) {
-  if (!found) return cannot_tell(found.error());
+  if (!found) return fail_as_unknown(found.error());
   // The znode that was seen is gone, but nothing shows which client has deleted it.
   if (found->czxid != seen_.czxid) return refuse(errc::no_node, outcome::unknown);
   if (found->version != seen_.version) return refuse(errc::bad_version, outcome::not_applied);
@@ -315,7 +315,7 @@ void settled_machine::settled_write::judge_commit(const result<stat_t>& found, c
                ? on_missing()
                : refuse(errc::connection_loss, outcome::unknown, "another client deleted the marker znode");
   }
-  if (!found) return cannot_tell(found.error());
+  if (!found) return fail_as_unknown(found.error());
   if (!creates && found->czxid == seen_.czxid && found->version == seen_.version) return on_missing();
   const bool written_once = creates || (found->czxid == seen_.czxid && writes_between(seen_, *found) == 1);
   const bool has_our_owner =
@@ -339,7 +339,7 @@ void settled_machine::settled_write::check_traces(const stat_t& marker) {
   }
   hold_back_followers();
   send(read_node{traces_.back().path}, [this, marker](settled<node> found) {
-    if (!found && !found.is(errc::no_node)) return cannot_tell(found.error());
+    if (!found && !found.is(errc::no_node)) return fail_as_unknown(found.error());
     if (!found || !traces_.back().is_on(*found, creation() ? marker.czxid : marker.mzxid)) {
       return refuse(errc::connection_loss, outcome::unknown,
                     "another client may have written the marker znode, because " + traces_.back().path +

@@ -29,7 +29,7 @@ struct commit_trace {
 [[nodiscard]] bool is_sequential(create_mode mode) noexcept;
 
 /// Whether the reason for the end of a grant concerns only its znode or its lease, so that a new znode may succeed.
-[[nodiscard]] bool worth_another_try(const error& grant_ended) noexcept;
+[[nodiscard]] bool is_retryable_loss(const error& grant_ended) noexcept;
 
 /// One write that is applied at most once. settled_write.cpp has the steps, and docs/design/settled.md has the table.
 class settled_machine::settled_write {
@@ -93,7 +93,7 @@ class settled_machine::settled_write {
   void account_for_lost_attempts(const result<reply_value>& value);
   void leave_open(int attempts);
   void refuse(errc code, outcome how, std::string detail = {});
-  void cannot_tell(const error& why) { refuse(why.code(), outcome::unknown, why.detail()); }
+  void fail_as_unknown(const error& why) { refuse(why.code(), outcome::unknown, why.detail()); }
   void answer(result<reply_value> value);
   void undo(const created& made);
 

@@ -73,7 +73,7 @@ void listener::accept(std::size_t from) {
   acceptors_[from]->accept([this, from](std::shared_ptr<wire::stream> bytes, wire::endpoint peer) {
     if (bytes == nullptr) {
       // Retry after a pause. Nothing can be accepted until a file descriptor is free.
-      server_.events().warn_seldom("connection_refused", {{"reason", "out of file descriptors"}});
+      server_.events().warn_rate_limited("connection_refused", {{"reason", "out of file descriptors"}});
       time_.schedule(time_.now() + accept_pause, [this, from] { accept(from); });
       return;
     }
@@ -91,7 +91,8 @@ void listener::accepted(std::shared_ptr<wire::stream> bytes, wire::endpoint from
     if (from_there == 0) per_address_.erase(from.address);
     if (!too_many) return;
     ++server_.statistics().rejected_connections;
-    server_.events().warn_seldom("connection_refused", {{"reason", "too many connections"}, {"client", from.address}});
+    server_.events().warn_rate_limited("connection_refused",
+                                       {{"reason", "too many connections"}, {"client", from.address}});
     return;  // dropping the last reference closes the stream
   }
   ++from_there;
@@ -190,12 +191,12 @@ void listener::read(link& on) {
   take_input(on, {buffer_.get(), got.bytes});
   bound_input();
   flush();
-  go_on_later(id);
+  resume_later(id);
 }
 
 // Resumes a connection that was paused for too much unsent output, once there is room. The work is posted, so that the
 // connection takes turns with the others.
-void listener::go_on_later(connection_id id) {
+void listener::resume_later(connection_id id) {
   const auto stopped = [this](connection_id which) -> link* {
     const auto found = links_.find(which);
     if (found == links_.end()) return nullptr;
@@ -209,7 +210,7 @@ void listener::go_on_later(connection_id id) {
     if (on == nullptr) return;
     take_input(*on, {});
     flush();
-    go_on_later(id);
+    resume_later(id);
   });
 }
 
@@ -341,7 +342,7 @@ void listener::release() {
     if (found == links_.end()) continue;
     found->second->held = false;
     send(*found->second);
-    go_on_later(id);
+    resume_later(id);
   }
   released_.clear();
 }
@@ -405,7 +406,7 @@ void listener::writable(connection_id id) {
   link& on = *found->second;
   on.waiting_to_write = false;
   send(on);
-  go_on_later(id);
+  resume_later(id);
 }
 
 // ---- timers ---------------------------------------------------------------------------------------------------------
@@ -431,7 +432,7 @@ void listener::wake_delayed(time_point now) {
     if (const auto found = links_.find(id); found != links_.end() && !found->second->closing) {
       take_input(*found->second, {});
       flush();
-      go_on_later(id);
+      resume_later(id);
     }
   }
 }

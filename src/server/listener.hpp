@@ -147,7 +147,7 @@ class listener {
   void read_bulky();
   void read(link& on);
   void writable(connection_id id);
-  void go_on_later(connection_id id);
+  void resume_later(connection_id id);
   void take_input(link& on, std::string_view received);
   void shift(received_bytes& input, std::size_t consumed) const;
   void bound_input();

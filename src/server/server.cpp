@@ -40,8 +40,8 @@ class tls_acceptor final : public wire::acceptor {
 wire::tls_setup::role role_of(client_certificates wanted) noexcept {
   using role = wire::tls_setup::role;
   switch (wanted) {
-    case client_certificates::demanded: return role::demanding_server;
-    case client_certificates::taken: return role::curious_server;
+    case client_certificates::demanded: return role::server_needs_certificate;
+    case client_certificates::taken: return role::server_wants_certificate;
     case client_certificates::ignored: break;
   }
   return role::server;
@@ -132,9 +132,9 @@ result<void> server::change(const server_options& options) {
   auto users = users_of(options);
   if (!users) return std::move(users).error();
   return impl_->call([&]() -> result<void> {
-    if (impl_->door == nullptr) return error(errc::closed, "change", {}, "the server has stopped");
+    if (impl_->listener == nullptr) return error(errc::closed, "change", {}, "the server has stopped");
     impl_->core.change(to_processor(options, *std::move(users)));
-    impl_->door->change(to_listener(options, impl_->disk.get()));
+    impl_->listener->change(to_listener(options, impl_->disk.get()));
     return {};
   });
 }
@@ -167,7 +167,7 @@ void server::pause() {
 
 void server::resume() {
   impl_->call([this] {
-    if (impl_->door != nullptr) impl_->door->tick();
+    if (impl_->listener != nullptr) impl_->listener->tick();
     const std::lock_guard lock(impl_->mutex);
     impl_->paused = false;
   });
@@ -175,7 +175,7 @@ void server::resume() {
 
 void server::drop_connections() {
   impl_->call([this] {
-    if (impl_->door != nullptr) impl_->door->drop_connections();
+    if (impl_->listener != nullptr) impl_->listener->drop_connections();
   });
 }
 
@@ -186,7 +186,7 @@ void server::begin_lag() {
 void server::end_lag() {
   impl_->call([this] {
     impl_->core.end_lag();
-    if (impl_->door != nullptr) impl_->door->flush();
+    if (impl_->listener != nullptr) impl_->listener->flush();
   });
 }
 
@@ -202,18 +202,18 @@ result<std::int64_t> server::impl::restore(std::string_view snapshot, bool after
   database state;
   if (auto failed = read_snapshot_text(snapshot, state); !failed) return std::move(failed).error();
   return call([&]() -> result<std::int64_t> {
-    if (door == nullptr || (after_leases && !wait_out_leases())) {
+    if (listener == nullptr || (after_leases && !wait_out_leases())) {
       return error(errc::closed, "restore", {}, "the server has stopped");
     }
     state.restore_zxid(std::max(state.last_zxid(), core.state().last_zxid() + 1));
     if (disk != nullptr) {
       if (auto failed = disk->restart(state); !failed) return std::move(failed).error();
     }
-    door->drop_connections();
-    core.restore(std::move(state), door->now());
+    listener->drop_connections();
+    core.restore(std::move(state), listener->now());
     const std::int64_t zxid = core.state().last_zxid();
-    core.remove_orphans(door->now());
-    door->flush();
+    core.remove_orphans(listener->now());
+    listener->flush();
     events.write(log_level::warning, "restored", {{"zxid", hex(zxid)}});
     return zxid;
   });
@@ -221,14 +221,14 @@ result<std::int64_t> server::impl::restore(std::string_view snapshot, bool after
 
 // A lease ends before the deadline of its session, and no client can renew it while the server's thread waits here.
 bool server::impl::wait_out_leases() {
-  const time_point start = door->now().now;
+  const time_point start = listener->now().now;
   time_point end = start;
   for (const auto& [owner, nodes] : core.state().nodes().ephemerals_by_session()) {
     if (const session* const holder = core.sessions().find(owner)) end = std::max(end, holder->deadline);
   }
   if (end == start) return true;
   events.write(log_level::warning, "restore_waits", {{"wait_ms", std::to_string(whole_ms(end - start))}});
-  door->drop_connections();
+  listener->drop_connections();
   std::unique_lock lock(mutex);
   return !changed.wait_for(lock, end - start, [this] { return stopping; });
 }
@@ -267,14 +267,14 @@ errc server::may_do_all(std::string_view authorization, std::string_view address
 }
 
 bool server::cut_off(std::int64_t session_id) {
-  return impl_->call([this, session_id] { return impl_->door != nullptr && impl_->door->cut_off(session_id); });
+  return impl_->call([this, session_id] { return impl_->listener != nullptr && impl_->listener->cut_off(session_id); });
 }
 
 bool server::expire_session(std::int64_t session_id) {
   return impl_->call([this, session_id] {
-    if (impl_->door == nullptr) return false;
-    const bool found = impl_->core.expire(session_id, impl_->door->now());
-    impl_->door->flush();
+    if (impl_->listener == nullptr) return false;
+    const bool found = impl_->core.expire(session_id, impl_->listener->now());
+    impl_->listener->flush();
     return found;
   });
 }
@@ -284,7 +284,7 @@ fault_injector server::faults() const { return fault_injector(impl_->faults); }
 void server::step_clock(std::chrono::milliseconds by) {
   constexpr std::chrono::milliseconds most = std::chrono::hours(24 * 3650);
   impl_->call([this, by = std::clamp(by, std::chrono::milliseconds(0), most)] {
-    if (impl_->door != nullptr) impl_->door->step_clock(by);
+    if (impl_->listener != nullptr) impl_->listener->step_clock(by);
   });
 }
 
@@ -313,7 +313,7 @@ server_statistics server::statistics() const {
     now.packets_received = core.statistics().received;
     now.packets_sent = core.statistics().sent;
     now.expired_sessions = core.statistics().expired_sessions;
-    now.connections = impl_->door != nullptr ? impl_->door->connections() : 0;
+    now.connections = impl_->listener != nullptr ? impl_->listener->connections() : 0;
     now.sessions = core.sessions().size();
     now.nodes = core.state().nodes().size();
     now.watches = core.watch_count();

@@ -34,25 +34,25 @@ struct server::impl {
         core(backend::to_processor(options, std::move(users)), {loop->now(), backend::wall_ms()}, std::move(state),
              disk.get(), &events),
         tls_port(options.tls ? from.back()->local().port : std::uint16_t{0}),
-        door(std::make_unique<backend::listener>(core, *loop, std::move(from.front()),
-                                                 backend::to_listener(options, disk.get()), backend::wall_ms,
-                                                 disk.get(), faults)),
+        listener(std::make_unique<backend::listener>(core, *loop, std::move(from.front()),
+                                                     backend::to_listener(options, disk.get()), backend::wall_ms,
+                                                     disk.get(), faults)),
         on_failure(options.on_failure),
         slow_fsync(options.slow_fsync),
-        facts(door->facts()) {
-    if (from.size() > 1) door->also_listen(std::move(from.back()));
-    core.remove_orphans(door->now());
+        facts(listener->facts()) {
+    if (from.size() > 1) listener->also_listen(std::move(from.back()));
+    core.remove_orphans(listener->now());
     if (disk != nullptr) {
       const auto released = [this] {
-        if (door != nullptr) door->release();
+        if (listener != nullptr) listener->release();
       };
       disk->start([this, released] { loop->post(released); },
                   [this](error why) { loop->post([this, why = std::move(why)] { fail(why); }); },
                   [this](backend::store_event what) { loop->post([this, what] { tell(what); }); });
     }
-    tell_start(options);
-    door->flush();
-    door->start();
+    log_start(options);
+    listener->flush();
+    listener->start();
     thread = detail::start_thread(options.thread_name, [this] { loop->run(); });
   }
 
@@ -60,10 +60,10 @@ struct server::impl {
 
   // Also works after the server has stopped.
   [[nodiscard]] backend::instant now() const {
-    return door != nullptr ? door->now() : backend::instant{loop->now(), backend::wall_ms()};
+    return listener != nullptr ? listener->now() : backend::instant{loop->now(), backend::wall_ms()};
   }
 
-  [[nodiscard]] backend::server_facts& facts_now() { return door != nullptr ? door->facts() : facts; }
+  [[nodiscard]] backend::server_facts& facts_now() { return listener != nullptr ? listener->facts() : facts; }
 
   // Runs `work` on the server's thread, even while the server is paused, and waits for it. Once the server is stopping,
   // it runs `work` on the calling thread instead.
@@ -116,7 +116,7 @@ struct server::impl {
       failure = why;
     }
     events.write(log_level::error, "data_failed", {{"error", why.message()}});
-    door->shut();
+    listener->shut();
     if (on_failure) on_failure(why);
   }
 
@@ -134,7 +134,7 @@ struct server::impl {
       loop->stop();
     });
     thread.join();
-    door.reset();
+    listener.reset();
     if (disk != nullptr) {
       stop_disk();
       disk->unlock();
@@ -148,7 +148,7 @@ struct server::impl {
                   {"sessions", std::to_string(core.sessions().size())}});
   }
 
-  void tell_start(const server_options& options) {
+  void log_start(const server_options& options) {
     if (disk != nullptr) {
       const backend::recovered& found = disk->report();
       events.write(log_level::info, "recovered",
@@ -175,7 +175,7 @@ struct server::impl {
   void tell(const backend::store_event& what) {
     const std::string ms = std::to_string(backend::whole_ms(what.took));
     if (what.kind == backend::store_event::what::disk_was_slow) {
-      events.warn_seldom("slow_fsync", {{"limit_ms", std::to_string(slow_fsync.count())}, {"took_ms", ms}});
+      events.warn_rate_limited("slow_fsync", {{"limit_ms", std::to_string(slow_fsync.count())}, {"took_ms", ms}});
     } else if (what.kind == backend::store_event::what::files_pile_up) {
       events.write(log_level::warning, "files_pile_up",
                    {{"snapshots", std::to_string(what.files.snapshots)},
@@ -204,7 +204,7 @@ struct server::impl {
   std::unique_ptr<backend::store> disk;
   backend::processor core;
   const std::uint16_t tls_port;
-  std::unique_ptr<backend::listener> door;
+  std::unique_ptr<backend::listener> listener;
   const std::function<void(const error&)> on_failure;
 
   const std::chrono::milliseconds slow_fsync;

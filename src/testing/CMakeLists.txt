@@ -24,7 +24,7 @@ target_sources(
     sim_ensemble.cpp
     sim_held_write.cpp
     sim_leader.cpp
-    sim_lone_server.cpp
+    sim_standalone_server.cpp
     sim_member.cpp
     sim_network.cpp
     sim_process.cpp

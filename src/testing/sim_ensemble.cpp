@@ -30,13 +30,13 @@ sim_ensemble::sim_ensemble(sim_world& world, settings rules, std::function<void(
 std::optional<std::size_t> sim_ensemble::leader() const {
   sim_member* found = nullptr;
   for (const auto& one : members_) {
-    if (one->doing() != role::leading || !one->serves()) continue;
+    if (one->current_role() != role::leading || !one->serves()) continue;
     if (found == nullptr || one->epoch() > found->epoch()) found = one.get();
   }
   return found == nullptr ? std::nullopt : std::optional(found->id());
 }
 
-const sim_member& sim_ensemble::foremost() const {
+const sim_member& sim_ensemble::most_up_to_date() const {
   return **std::max_element(members_.begin(), members_.end(), [](const auto& a, const auto& b) {
     return a->serving().state().last_zxid() < b->serving().state().last_zxid();
   });
@@ -47,7 +47,7 @@ void sim_ensemble::occupy_leader(duration span) {
 }
 
 std::size_t sim_ensemble::take_snapshot() {
-  snapshots_.push_back(foremost().applied_log());
+  snapshots_.push_back(most_up_to_date().applied_log());
   return snapshots_.size() - 1;
 }
 
@@ -73,7 +73,7 @@ void sim_ensemble::look(std::size_t which) {
 
 void sim_ensemble::find_master(sim_member& observer) {
   for (const auto& other : members_) {
-    const bool is_follower = votes(other->id()) && other->doing() == role::following && other->serves();
+    const bool is_follower = votes(other->id()) && other->current_role() == role::following && other->serves();
     if (is_follower && is_there(*other, observer) && other->epoch() >= observer.epoch())
       return observer.follow(other->id());
   }
@@ -97,7 +97,7 @@ void sim_ensemble::try_once(sim_member& who) {
         (history(*other) >= history(who) || (!votes(who.id()) && other->serves() && other->epoch() >= who.epoch()))) {
       return who.follow(other->id());
     }
-    if (other->doing() != role::looking || !votes(other->id())) continue;
+    if (other->current_role() != role::looking || !votes(other->id())) continue;
     ++with;
     is_best = is_best && rank(*other) < rank(who);
     epoch = std::max(epoch, other->epoch());

@@ -22,7 +22,7 @@ class sim_ensemble final : public sim_quorum {
   /// The serving leader with the newest epoch, if there is one.
   [[nodiscard]] std::optional<std::size_t> leader() const;
   /// The server that has applied the most transactions.
-  [[nodiscard]] const sim_member& foremost() const;
+  [[nodiscard]] const sim_member& most_up_to_date() const;
 
   /// Requests wait in the leader's queue for this long from now on, while handshakes overtake them.
   void occupy_leader(duration span);

@@ -45,7 +45,7 @@ bool held_write::on_frame(std::size_t server, std::string_view frame, bool is_ha
     if (options_.release_after && (*options_.release_after)-- == 0) release();
     return false;
   }
-  const bool forwards = ensemble_.member(server).doing() == sim_member::role::following;
+  const bool forwards = ensemble_.member(server).current_role() == sim_member::role::following;
   if (!forwards || frame.find(options_.containing) == std::string_view::npos || options_.skip-- != 0) return false;
   hold(server);
   return options_.steered;

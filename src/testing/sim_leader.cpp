@@ -105,14 +105,14 @@ bool sim_leader::has_quorum() const noexcept {
 void sim_leader::loop() {
   self_.later(world_.clock.now() + world_.rules.tick_time / 2, [this] {
     const bool looks = ++half_ticks_ % 2 == 0;
-    const auto end_of_patience = world_.clock.now() - of_.patience();
+    const auto silent_before = world_.clock.now() - of_.sync_timeout();
     std::vector<std::size_t> lost;
     for (const auto& [id, one] : followers_) {
       const bool silent = half_ticks_ / 2 > one.last_tick + of_.sync_limit();
-      const bool behind = one.acked < self_.last_zxid() && one.waits_since < end_of_patience;
+      const bool behind = one.acked < self_.last_zxid() && one.waits_since < silent_before;
       if (silent || behind) lost.push_back(id);
     }
-    const bool deposed = looks && (established_ ? !has_quorum() : began_ < end_of_patience);
+    const bool deposed = looks && (established_ ? !has_quorum() : began_ < silent_before);
     if (deposed) return self_.leave();
     for (const auto one : lost) drop(one);
     for (const auto& [id, one] : followers_) send(id, {.what = kind::ping});
@@ -132,7 +132,7 @@ void sim_leader::establish() {
   auto options = self_.serving().options();
   options.server_number = static_cast<std::int64_t>(self_.id()) + world_.rules.first_server_id;
   backend::journal* const log = this;
-  desk_ = std::make_unique<backend::processor>(options, world_.instant_now(), std::move(state), log);
+  processor_ = std::make_unique<backend::processor>(options, world_.instant_now(), std::move(state), log);
   committed_ = self_.last_zxid();
   self_.commit(committed_);
   self_.begin_serving(epoch_);
@@ -158,14 +158,14 @@ void sim_leader::handshake(std::size_t member, backend::connection_id from, cons
     send(member, {.what = kind::admitted, .connection = from, .session = session});
   };
   const auto asked = wire::decode_connect_request(frame);
-  if (asked && !desk_->behavior().keeper && closing_.contains(asked->session_id)) return admit(0);
-  const auto desk = desk_->open({}, world_.instant_of(self_.id()));
-  desk_->receive(desk, frame, world_.instant_of(self_.id()));
-  const auto session = desk_->connections().at(desk).last_session;
+  if (asked && !processor_->behavior().keeper && closing_.contains(asked->session_id)) return admit(0);
+  const auto desk = processor_->open({}, world_.instant_of(self_.id()));
+  processor_->receive(desk, frame, world_.instant_of(self_.id()));
+  const auto session = processor_->connections().at(desk).last_session;
   const auto owner = member == self_.id() ? member : followers_.at(member).via;
   desks_[{member, from}] = {.at_desk = desk, .session = session, .owner = owner, .handshake = frame};
   owners_[session] = owner;
-  auto said = std::exchange(desk_->output(desk), {});
+  auto said = std::exchange(processor_->output(desk), {});
   if (!fresh_.empty()) {
     auto& created = *fresh_.back();
     created.member = member;
@@ -196,21 +196,21 @@ void sim_leader::occupy(duration span) {
   });
 }
 
-bool sim_leader::lives(backend::session_id which) const {
-  return desk_->sessions().find(which) != nullptr && !closing_.contains(which);
+bool sim_leader::is_alive(backend::session_id which) const {
+  return processor_->sessions().find(which) != nullptr && !closing_.contains(which);
 }
 
 // The processor keeps only one connection of a session open. Changing to another must not renew the session.
 void sim_leader::reopen(client_connection& which) {
-  const auto before = *desk_->sessions().find(which.session);
+  const auto before = *processor_->sessions().find(which.session);
   auto last_renewal = world_.instant_of(self_.id());
   last_renewal.now = before.deadline - before.timeout;
-  desk_->disconnect(which.at_desk);
-  which.at_desk = desk_->open({}, last_renewal);
-  desk_->admit(which.at_desk, which.handshake, which.session, last_renewal);
-  desk_->touch(which.session, before.timeout, last_renewal);
-  for (const auto& frame : which.credentials) desk_->receive(which.at_desk, frame, last_renewal);
-  desk_->output(which.at_desk).clear();
+  processor_->disconnect(which.at_desk);
+  which.at_desk = processor_->open({}, last_renewal);
+  processor_->admit(which.at_desk, which.handshake, which.session, last_renewal);
+  processor_->touch(which.session, before.timeout, last_renewal);
+  for (const auto& frame : which.credentials) processor_->receive(which.at_desk, frame, last_renewal);
+  processor_->output(which.at_desk).clear();
 }
 
 void sim_leader::decide(std::size_t member, backend::connection_id from, const std::string& frame) {
@@ -222,11 +222,11 @@ void sim_leader::decide(std::size_t member, backend::connection_id from, const s
   const auto desk = desks_.find({member, from});
   if (desk == desks_.end()) return;
   auto& asks = desk->second;
-  if (!lives(asks.session) || (has_moved(asks.session, asks.owner) && needs_owner(frame)))
+  if (!is_alive(asks.session) || (has_moved(asks.session, asks.owner) && needs_owner(frame)))
     return refuse(member, from, frame);
-  if (desk_->is_closing(asks.at_desk)) reopen(asks);
-  desk_->receive(asks.at_desk, frame, world_.instant_of(self_.id()));
-  auto said = std::exchange(desk_->output(asks.at_desk), {});
+  if (processor_->is_closing(asks.at_desk)) reopen(asks);
+  processor_->receive(asks.at_desk, frame, world_.instant_of(self_.id()));
+  auto said = std::exchange(processor_->output(asks.at_desk), {});
   if (type == wire::opcode::auth) return asks.credentials.push_back(frame);
   if (fresh_.empty()) return answer(member, from, std::move(said));
   auto& made = *fresh_.back();
@@ -241,12 +241,12 @@ void sim_leader::refuse(std::size_t member, backend::connection_id from, const s
   const auto session = desks_.at({member, from}).session;
   wire::reader body(frame);
   const auto header = wire::read_request_header(body);
-  const auto code = lives(session) ? errc::session_moved : errc::session_expired;
+  const auto code = is_alive(session) ? errc::session_moved : errc::session_expired;
   const auto now = world_.instant_of(self_.id());
-  const backend::transaction failed{{session, header.xid, desk_->state().last_zxid() + 1, now.wall_ms},
+  const backend::transaction failed{{session, header.xid, processor_->state().last_zxid() + 1, now.wall_ms},
                                     backend::error_record{code}};
   append(failed);
-  desk_->replay(failed, {}, 0, now);
+  processor_->replay(failed, {}, 0, now);
   auto& made = *fresh_.back();
   made.member = member;
   made.connection = from;
@@ -269,7 +269,7 @@ void sim_leader::refuse(std::size_t member, backend::connection_id from, const s
 }
 
 bool sim_leader::touch(backend::session_id which, duration timeout) {
-  return established_ && !closing_.contains(which) && desk_->touch(which, timeout, world_.instant_of(self_.id()));
+  return established_ && !closing_.contains(which) && processor_->touch(which, timeout, world_.instant_of(self_.id()));
 }
 
 bool sim_leader::has_moved(backend::session_id which, std::size_t owner) const {
@@ -279,17 +279,17 @@ bool sim_leader::has_moved(backend::session_id which, std::size_t owner) const {
 
 void sim_leader::expire(backend::session_id which) {
   closing_.erase(which);
-  if (!established_ || !desk_->expire(which, world_.instant_of(self_.id()))) return;
+  if (!established_ || !processor_->expire(which, world_.instant_of(self_.id()))) return;
   publish();
   of_.has_output(self_.id());
 }
 
 bool sim_leader::set_version(std::string_view path, std::int32_t version) {
   const auto change =
-      established_ ? version_change(*desk_, path, version, world_.instant_of(self_.id())) : std::nullopt;
+      established_ ? version_change(*processor_, path, version, world_.instant_of(self_.id())) : std::nullopt;
   if (!change) return false;
   append(*change);
-  desk_->replay(fresh_.back()->what, {}, 0, world_.instant_of(self_.id()));
+  processor_->replay(fresh_.back()->what, {}, 0, world_.instant_of(self_.id()));
   publish();
   of_.has_output(self_.id());
   return true;
@@ -302,7 +302,7 @@ void sim_leader::answer(std::size_t member, backend::connection_id to, std::stri
 
 void sim_leader::arm_expiry() {
   if (expiry_ != 0) world_.clock.cancel(std::exchange(expiry_, 0));
-  if (const auto at = desk_->next_tick()) {
+  if (const auto at = processor_->next_tick()) {
     expiry_ = world_.clock.schedule(*at, [this] {
       expiry_ = 0;
       self_.later(world_.clock.now(), [this] { end_sessions(); });
@@ -314,12 +314,12 @@ void sim_leader::arm_expiry() {
 void sim_leader::end_sessions() {
   constexpr duration most_for_one = std::chrono::microseconds(200);
   auto when = world_.clock.now();
-  for (const auto one : desk_->take_expired(world_.instant_of(self_.id()))) {
+  for (const auto one : processor_->take_expired(world_.instant_of(self_.id()))) {
     closing_.insert(one);
     when += world_.between(duration(1), most_for_one);
     self_.later(when, [this, one] { expire(one); });
   }
-  desk_->tick(world_.instant_of(self_.id()));  // reaps containers and TTL znodes
+  processor_->tick(world_.instant_of(self_.id()));  // reaps containers and TTL znodes
   publish();
   of_.has_output(self_.id());
 }

@@ -96,7 +96,7 @@ class sim_leader final : private backend::journal {
   void establish();
   void loop();
   [[nodiscard]] bool has_quorum() const noexcept;
-  [[nodiscard]] bool lives(backend::session_id which) const;
+  [[nodiscard]] bool is_alive(backend::session_id which) const;
   void decide(std::size_t member, backend::connection_id from, const std::string& frame);
   void reopen(client_connection& which);
   void refuse(std::size_t member, backend::connection_id from, const std::string& frame);
@@ -116,7 +116,7 @@ class sim_leader final : private backend::journal {
   std::int64_t committed_ = 0;
   std::int64_t half_ticks_ = 0;
   std::map<std::size_t, follower> followers_;
-  std::unique_ptr<backend::processor> desk_;  ///< The leader's own processor. It exists once a quorum follows.
+  std::unique_ptr<backend::processor> processor_;  ///< The leader's own processor. It exists once a quorum follows.
   std::map<desk_key, client_connection> desks_;
   std::map<backend::session_id, std::size_t> owners_;
   int occupations_ = 0;

@@ -24,7 +24,7 @@ backend::processor_options serving_options(sim_world& world, std::size_t id) {
 /// does not reply.
 enum class decision { here, leader, leader_too, sync };
 
-decision who_decides(wire::opcode of) {
+decision decision_for(wire::opcode of) {
   if (wire::is_transaction(of)) return decision::leader;
   switch (of) {
     case wire::opcode::reconfig:
@@ -82,10 +82,10 @@ void sim_member::follow(std::size_t leader) {
 }
 
 void sim_member::watch_leader() {
-  later(last_heard_ + of_.patience(), [this] {
+  later(last_heard_ + of_.sync_timeout(), [this] {
     // Let the messages that are waiting in the connection arrive before the timeout is checked.
     later(world_.clock.now() + wake_up, [this] {
-      if (world_.clock.now() < last_heard_ + of_.patience()) return watch_leader();
+      if (world_.clock.now() < last_heard_ + of_.sync_timeout()) return watch_leader();
       leave();
     });
   });
@@ -161,9 +161,9 @@ void sim_member::receive(backend::connection_id from, const std::string& frame, 
   const auto found = serving_.connections().find(from);
   if (found == serving_.connections().end() || found->second.closing) return;
   if (!serves_) return serving_.close(from);
-  if (found->second.session == nullptr) return greet(from, frame);
+  if (found->second.session == nullptr) return handle_connect(from, frame);
   const auto header = header_of(frame);
-  const auto decides = who_decides(header.type);
+  const auto decides = decision_for(header.type);
   if (!heard_of(found->second, decides == decision::leader)) return;
 
   // A server rejects an unknown request as soon as it reads it, ahead of earlier requests that wait for the leader.
@@ -205,7 +205,7 @@ bool sim_member::heard_of(const backend::connection& from, bool is_write) {
   return leader_->touch(session, from.session->timeout);
 }
 
-void sim_member::greet(backend::connection_id from, const std::string& hello) {
+void sim_member::handle_connect(backend::connection_id from, const std::string& hello) {
   auto asked = wire::decode_connect_request(hello);
   if (!asked) return serving_.close(from);
   if (serving_.behavior().keeper) {
@@ -288,12 +288,12 @@ void sim_member::in_order(unique_function<void()> work) {
   if (!todo_.empty()) due = std::max(due, todo_.back().due);
   todo_.push_back({due, std::move(work)});
   later(due, [this] {
-    work_off();
+    run_due_work();
     of_.has_output(id_);
   });
 }
 
-void sim_member::work_off() {
+void sim_member::run_due_work() {
   while (!todo_.empty() && todo_.front().due <= world_.clock.now()) {
     auto work = std::move(todo_.front().work);
     todo_.pop_front();
@@ -312,7 +312,7 @@ void sim_member::commit(std::int64_t zxid) {
 
 // Like Apache, matches a transaction to its request only by session and xid. A client that reuses an xid therefore gets
 // the reply to another of its requests.
-backend::connection_id sim_member::who_waits_for(const sim_entry& one) {
+backend::connection_id sim_member::connection_awaiting(const sim_entry& one) {
   const auto* session = serving_.sessions().find(one.what.header.session);
   if (session == nullptr) return 0;
   const auto found = pending_.find(session->connection);
@@ -322,7 +322,7 @@ backend::connection_id sim_member::who_waits_for(const sim_entry& one) {
 }
 
 void sim_member::apply(const sim_entry& one) {
-  const auto waits = who_waits_for(one);
+  const auto waits = connection_awaiting(one);
   if (waits != 0) pending_[waits].pop_front();
   serving_.replay(one.what, one.reply, waits, world_.instant_now());
   const bool expired = one.connection == 0 && std::holds_alternative<backend::close_session_record>(one.what.record);

@@ -37,7 +37,7 @@ class sim_member final : public sim_leader_host {
 
   // ---- for the ensemble
   [[nodiscard]] std::size_t id() const noexcept override { return id_; }
-  [[nodiscard]] role doing() const noexcept { return role_; }
+  [[nodiscard]] role current_role() const noexcept { return role_; }
   // A dead server accepts messages without processing them.
   [[nodiscard]] bool takes_messages() const noexcept { return !running_ || !paused_; }
   [[nodiscard]] bool serves() const noexcept { return serves_; }
@@ -89,14 +89,14 @@ class sim_member final : public sim_leader_host {
     errc rejection = errc::ok;
   };
 
-  void greet(backend::connection_id from, const std::string& hello);
+  void handle_connect(backend::connection_id from, const std::string& hello);
   [[nodiscard]] bool heard_of(const backend::connection& from, bool is_write);
   void to_leader(sim_message what);
   void serve_turn(backend::connection_id of);
   void in_order(unique_function<void()> work);
-  void work_off();
+  void run_due_work();
   void apply(const sim_entry& one);
-  [[nodiscard]] backend::connection_id who_waits_for(const sim_entry& one);
+  [[nodiscard]] backend::connection_id connection_awaiting(const sim_entry& one);
   void close_all();
   void enter(role next);
   void watch_leader();

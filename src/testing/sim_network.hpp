@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "testing/sim_host.hpp"
-#include "testing/sim_lone_server.hpp"
 #include "testing/sim_server.hpp"
+#include "testing/sim_standalone_server.hpp"
 #include "testing/sim_world.hpp"
 #include "transport/addresses/background_resolver.hpp"
 #include "zkrecipes/testing/cut_way.hpp"
@@ -49,8 +49,8 @@ class sim_names {
   std::size_t addresses_used_ = 0;
   std::vector<std::string> addresses_;  ///< Indexed by server.
   std::vector<std::string> records_;    ///< The DNS records, indexed by server.
-  sim_lone_server other_ensemble_;
-  sim_lone_server closed_port_;
+  sim_standalone_server other_ensemble_;
+  sim_standalone_server closed_port_;
 };
 
 /// The client's end of a simulated connection.

@@ -31,7 +31,7 @@ class sim_quorum {
   [[nodiscard]] bool has_master(std::size_t member) const noexcept { return rules_.observer_masters && !votes(member); }
   [[nodiscard]] std::int64_t sync_limit() const noexcept { return static_cast<std::int64_t>(rules_.sync_limit); }
   /// How long a leader and a follower tolerate each other's silence.
-  [[nodiscard]] duration patience() const { return sync_limit() * world_.rules.tick_time; }
+  [[nodiscard]] duration sync_timeout() const { return sync_limit() * world_.rules.tick_time; }
   [[nodiscard]] std::uint64_t next_stream() noexcept { return ++last_stream_; }
   void has_output(std::size_t member) { has_output_(member); }
 

@@ -47,7 +47,7 @@ class narrow_link final : public wire::stream, public std::enable_shared_from_th
     if (sending_ == 0) send_packet();
     return {bytes.size(), false};
   }
-  [[nodiscard]] wire::ending why_over() const override { return wide_->why_over(); }
+  [[nodiscard]] wire::ending end_reason() const override { return wide_->end_reason(); }
   void close() override {
     pass_on(send_buffer_.size());
     readable_ = nullptr;
@@ -167,8 +167,8 @@ class sim_stream final : public wire::stream, public sim_peer, public std::enabl
     writable_ = nullptr;
   }
 
-  [[nodiscard]] wire::ending why_over() const override {
-    return was_open_ ? stream::why_over() : wire::ending_of(ECONNREFUSED);
+  [[nodiscard]] wire::ending end_reason() const override {
+    return was_open_ ? stream::end_reason() : wire::ending_of(ECONNREFUSED);
   }
 
   void on_open() override {
@@ -241,11 +241,11 @@ std::unique_ptr<transport::transport> make_sim_transport(transport::transport_op
   };
   return std::make_unique<sim_transport>(std::make_shared<transport::native_session>(
       options, reports_to,
-      transport::surroundings{.clock = clock,
-                              .connect = connect,
-                              .names = {.find = transport::look_up, .arrange = [](auto&) {}},
-                              .random = [&random] { return static_cast<std::uint32_t>(random()); },
-                              .start_lookups = look_up}));
+      transport::session_environment{.clock = clock,
+                                     .connect = connect,
+                                     .names = {.find = transport::look_up, .arrange = [](auto&) {}},
+                                     .random = [&random] { return static_cast<std::uint32_t>(random()); },
+                                     .start_lookups = look_up}));
 }
 
 }  // namespace zkr::testing

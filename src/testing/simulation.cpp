@@ -8,8 +8,8 @@
 #include "client/holder_names.hpp"
 #include "testing/sim_ensemble.hpp"
 #include "testing/sim_leader.hpp"
-#include "testing/sim_lone_server.hpp"
 #include "testing/sim_process.hpp"
+#include "testing/sim_standalone_server.hpp"
 
 namespace zkr::testing {
 namespace {
@@ -29,7 +29,7 @@ class simulation::world {
         late_cancels(options.late_cancels),
         network(base) {
     if (options.servers == 1) {
-      lone = std::make_unique<sim_lone_server>(base, [this] { network.collect(0); });
+      lone = std::make_unique<sim_standalone_server>(base, [this] { network.collect(0); });
       network.add(*lone);
       return;
     }
@@ -43,15 +43,15 @@ class simulation::world {
     return ensemble == nullptr ? static_cast<const sim_server&>(*lone) : ensemble->member(which);
   }
   /// The processor of the most up-to-date server.
-  [[nodiscard]] const backend::processor& foremost() const {
-    return ensemble == nullptr ? std::as_const(*lone).serving() : ensemble->foremost().serving();
+  [[nodiscard]] const backend::processor& most_up_to_date() const {
+    return ensemble == nullptr ? std::as_const(*lone).serving() : ensemble->most_up_to_date().serving();
   }
 
   sim_world base;
   const int late_cancels;
   sim_network network;
-  std::unique_ptr<sim_lone_server> lone;   // set if there is one server
-  std::unique_ptr<sim_ensemble> ensemble;  // set if there are several
+  std::unique_ptr<sim_standalone_server> lone;  // set if there is one server
+  std::unique_ptr<sim_ensemble> ensemble;       // set if there are several
   std::vector<std::unique_ptr<sim_process>> processes;
 };
 
@@ -221,7 +221,7 @@ std::size_t simulation::expirations() const {
   return world_->lone->serving().statistics().expired_sessions;
 }
 
-bool simulation::has_session(std::int64_t id) const { return world_->foremost().sessions().find(id) != nullptr; }
+bool simulation::has_session(std::int64_t id) const { return world_->most_up_to_date().sessions().find(id) != nullptr; }
 
 std::optional<duration> simulation::shortened_timeout(std::int64_t session) const {
   const auto found = world_->base.shortened_sessions.find(session);
@@ -268,16 +268,16 @@ bool simulation::set_version(std::string_view path, std::int32_t version) {
 }
 
 std::vector<std::string> simulation::nodes(std::string_view prefix) const {
-  return nodes_of(world_->ensemble == nullptr ? 0 : world_->ensemble->foremost().id(), prefix);
+  return nodes_of(world_->ensemble == nullptr ? 0 : world_->ensemble->most_up_to_date().id(), prefix);
 }
 
 std::optional<node> simulation::find(std::string_view path) const {
-  const auto* const found = world_->foremost().state().nodes().find(path);
+  const auto* const found = world_->most_up_to_date().state().nodes().find(path);
   if (found == nullptr) return std::nullopt;
   return node{found->data, client_stat(*found)};
 }
 
-std::int64_t simulation::last_zxid() const { return world_->foremost().state().last_zxid(); }
+std::int64_t simulation::last_zxid() const { return world_->most_up_to_date().state().last_zxid(); }
 
 std::vector<std::string> simulation::nodes_of(std::size_t server, std::string_view prefix) const {
   std::vector<std::string> found;

@@ -32,9 +32,9 @@ int give_password(char* into, int room, int /*writing*/, void* password) {
 int verification(role of) noexcept {
   switch (of) {
     case role::server: return SSL_VERIFY_NONE;
-    case role::demanding_server: return SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
+    case role::server_needs_certificate: return SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
     case role::client:
-    case role::curious_server: break;
+    case role::server_wants_certificate: break;
   }
   return SSL_VERIFY_PEER;
 }

@@ -208,9 +208,9 @@ class tls_stream final : public wire::stream, public std::enable_shared_from_thi
   // A read would continue the TLS handshake, and send the buffered request.
   [[nodiscard]] bool peer_has_closed() override { return below_->peer_has_closed(); }
 
-  [[nodiscard]] wire::ending why_over() const override {
+  [[nodiscard]] wire::ending end_reason() const override {
     const std::scoped_lock lock(mutex_);
-    return problem_.empty() ? below_->why_over() : wire::ending{cause_, problem_};
+    return problem_.empty() ? below_->end_reason() : wire::ending{cause_, problem_};
   }
 
   [[nodiscard]] std::string peer_subject() const override {
@@ -311,7 +311,7 @@ class tls_stream final : public wire::stream, public std::enable_shared_from_thi
     if (got.over && got.bytes == 0) {
       over_ = true;
       if (has_sent_ && !SSL_is_init_finished(ssl_.get()) && problem_.empty()) {
-        const auto why = below_->why_over();
+        const auto why = below_->end_reason();
         cause_ = why.cause;
         problem_ = why.text + " during the TLS handshake; check that this is a TLS port";
       }

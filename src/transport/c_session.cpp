@@ -157,7 +157,7 @@ result<void> c_session::open() {
       const std::scoped_lock delivering(delivery_);
       if (!muted_) sink_.on_trouble(describe_pending_lookup(*servers));
     }
-    look_names_up();
+    resolve_names();
     return {};
   }
   auto started = start_handle();
@@ -373,7 +373,7 @@ void c_session::replace(std::unique_ptr<c_handle> old) {
   }
   (void)start_handle();  // It logs its own failure. The next deadline causes another attempt.
   arm_deadline();
-  look_names_up();
+  resolve_names();
 }
 
 }  // namespace zkr::transport

@@ -116,7 +116,7 @@ class c_session : public std::enable_shared_from_this<c_session> {
   void pump();
   void change_servers();
   void report_left();
-  void look_names_up();
+  void resolve_names();
   void on_lookup(const std::vector<server_name>& servers, const lookup_progress& progress);
   void start_first_handle();
   void report_open_failure(const error& why);

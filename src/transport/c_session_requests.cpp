@@ -383,7 +383,7 @@ void c_session::report_session(c_handle& handle, zhandle_t* zh, const session_no
                    : notice.what == kind::auth_failed ? errc::auth_failed
                                                       : errc::connection_loss);
   }
-  if (notice.what == kind::disconnected) look_names_up();
+  if (notice.what == kind::disconnected) resolve_names();
   if (notice.what == kind::expired || notice.what == kind::auth_failed) return;
   pump();
   watch_again();

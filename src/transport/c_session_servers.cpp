@@ -191,7 +191,7 @@ void c_session::report_left() {
 // A DNS change does not end a working connection. After a disconnect, the names are looked up repeatedly until there is
 // a new connection.
 
-void c_session::look_names_up() {
+void c_session::resolve_names() {
   std::vector<server_name> servers;
   {
     const std::scoped_lock lock(mutex_);
@@ -250,7 +250,7 @@ void c_session::arm_lookup() {
       const std::scoped_lock lock(self->mutex_);
       self->lookup_ = 0;
     }
-    self->look_names_up();
+    self->resolve_names();
   });
 }
 

@@ -14,7 +14,7 @@ namespace zkr::transport {
 using connector = std::function<std::shared_ptr<wire::stream>(const server_address& to)>;
 
 /// The clock, the network and the name server of a session. The simulation replaces these, and runs the same session.
-struct surroundings {
+struct session_environment {
   scheduler& clock;
   connector connect;  ///< If it is empty, open() fails.
   resolver names = {};
@@ -31,7 +31,7 @@ struct surroundings {
 /// scheduler's thread may read link_ and the state of the connection in protocol_ without it, because no other thread changes them.
 class native_session final : public std::enable_shared_from_this<native_session> {
  public:
-  native_session(const transport_options& options, sink& reports_to, surroundings here);
+  native_session(const transport_options& options, sink& reports_to, session_environment here);
   ~native_session() { mailbox_->close(); }
   native_session(const native_session&) = delete;
   native_session& operator=(const native_session&) = delete;
@@ -107,7 +107,7 @@ class native_session final : public std::enable_shared_from_this<native_session>
   void log_lookup_problems(const std::vector<std::string>& problems);
   void log_stranger(int level, const server_address& at);
   void report_trouble();
-  void look_names_up();
+  void resolve_names();
   void on_lookup(const std::vector<server_name>& servers, const lookup_progress& progress);
   void connect();
   void on_attempt_overdue();
@@ -122,7 +122,7 @@ class native_session final : public std::enable_shared_from_this<native_session>
   void end(session_event why);
   void begin_closing(unique_function<void()> done);
   void finish_closing();
-  std::deque<protocol::question> drop_link(phase next);
+  std::deque<protocol::pending_request> drop_link(phase next);
   void drop_overdue();
   void set_timer(time_point at, void (*then)(native_session&));
   void stop_timer();
@@ -153,7 +153,7 @@ class native_session final : public std::enable_shared_from_this<native_session>
   }
 
   const transport_options options_;
-  const surroundings here_;
+  const session_environment here_;
   const unsigned process_;
   const std::shared_ptr<mailbox> mailbox_ = std::make_shared<mailbox>();
 

@@ -101,7 +101,7 @@ void native_session::read() {
   const auto on = link_;
   const auto got = on->wire->read(room->data(), room->size());
   if (got.over) {
-    auto why = on->wire->why_over();
+    auto why = on->wire->end_reason();
     // The advice applies only if the server has accepted the TCP connection.
     if (why.cause == cause::closed && !protocol_.connected() && !options_.tls)
       why.text +=

@@ -15,7 +15,7 @@ std::unique_ptr<transport> make_native_transport(const transport_options& option
 
 std::unique_ptr<transport> make_native_transport_with(const transport_options& options, sink& reports_to,
                                                       scheduler& clock, resolver names) {
-  surroundings here{
+  session_environment here{
       .clock = clock, .connect = {}, .names = std::move(names), .random = [] { return std::random_device()(); }};
   auto* const loop = dynamic_cast<detail::event_loop*>(&clock);
   const auto make_tls = wire::find_tls();

@@ -24,7 +24,7 @@ class session_transport : public transport {
     }
   }
 
-  [[nodiscard]] capabilities what_it_can() const noexcept override { return session_->supported(); }
+  [[nodiscard]] capabilities supported_features() const noexcept override { return session_->supported(); }
   result<void> open() override { return session_->open(); }
   errc submit(std::uint64_t id, const wire::request& of, watch_mode watch) override {
     return session_->submit(id, of, watch);

@@ -49,7 +49,7 @@ class stream {
     return read(&first, 1).over;
   }
   /// Returns why the connection has ended, after a read or write has reported that.
-  [[nodiscard]] virtual ending why_over() const { return {}; }
+  [[nodiscard]] virtual ending end_reason() const { return {}; }
   /// The subject of the peer's certificate, in the form that x509 ACLs use, or "" if there is none.
   [[nodiscard]] virtual std::string peer_subject() const { return {}; }
   /// When the peer's chain expires, including its CA. It is also known if the chain was rejected. Unset without TLS.

@@ -118,9 +118,9 @@ class tcp_stream final : public stream, public std::enable_shared_from_this<tcp_
     socket_.close();
   }
 
-  [[nodiscard]] ending why_over() const override {
+  [[nodiscard]] ending end_reason() const override {
     const int problem = problem_;
-    return problem == 0 ? stream::why_over() : ending_of(problem);
+    return problem == 0 ? stream::end_reason() : ending_of(problem);
   }
 
  private:
@@ -130,7 +130,7 @@ class tcp_stream final : public stream, public std::enable_shared_from_this<tcp_
       if (what == tcp::socket::wait_read) {
         self->reading_ = false;
       } else {
-        self->stop_asking_for_room();
+        self->stop_polling_for_writes();
       }
       then();  // the next read or write reports any error
     };
@@ -140,7 +140,7 @@ class tcp_stream final : public stream, public std::enable_shared_from_this<tcp_
 
   // After one wait for writability, Asio stays subscribed to that event and would be woken for it after every read.
   // Registering the socket again ends the subscription.
-  void stop_asking_for_room() {
+  void stop_polling_for_writes() {
     if (reading_ || problem_ != 0) return;
     const std::scoped_lock lock(writing_);
     std::error_code failed;

@@ -14,9 +14,9 @@ namespace zkr::wire {
 struct tls_setup {
   enum class role {
     client,
-    server,           ///< Does not request a client certificate.
-    curious_server,   ///< Accepts a client certificate, but does not require one.
-    demanding_server  ///< Requires a client certificate.
+    server,                    ///< Does not request a client certificate.
+    server_wants_certificate,  ///< Accepts a client certificate, but does not require one.
+    server_needs_certificate   ///< Requires a client certificate.
   };
   role is = role::client;
   tls_options files;

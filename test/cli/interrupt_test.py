@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Crosses the stop signals with the subcommands that run no COMMAND, in a script on a terminal. Usage: interrupt_test.py ZKR
 
-surroundings_test.py has the other subcommands."""
+host_faults_test.py has the other subcommands."""
 
 import contextlib
 import itertools

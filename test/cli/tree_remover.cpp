@@ -1,4 +1,4 @@
-// Calls remove_tree() with its default options, for reliance_test.py. Usage: tree_remover SERVERS PATH
+// Calls remove_tree() with its default options, for in_use_test.py. Usage: tree_remover SERVERS PATH
 
 #include <iostream>
 

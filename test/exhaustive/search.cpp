@@ -135,7 +135,7 @@ const std::vector<std::string_view>& subjects() {
 small_world::make_machine subject(std::string_view name) {
   if (name == "leader_election") {
     return [](int who) {
-      return std::make_unique<recipes::queue_machine>(
+      return std::make_unique<recipes::contender_machine>(
           recipes::election_queue({.path = "/e", .id = std::to_string(who)}));
     };
   }
@@ -143,20 +143,20 @@ small_world::make_machine subject(std::string_view name) {
     return [](int who) {
       auto queue = recipes::mutex_queue({.path = "/e", .id = std::to_string(who)});
       if (who != 0) queue.marks_from = 0;  // As in a long queue, with one contender that writes no marks.
-      return std::make_unique<recipes::queue_machine>(std::move(queue));
+      return std::make_unique<recipes::contender_machine>(std::move(queue));
     };
   }
   if (name == "semaphore") {  // of one permit: the rules are about one holder
     return [](int who) {
       return std::make_unique<recipes::semaphore_machine>(semaphore_options{.path = "/s", .id = std::to_string(who)}, 1,
-                                                          recipes::queue_patience::wait);
+                                                          recipes::wait_mode::wait);
     };
   }
   if (name == "claim_election") {
     return [](int who) {
       return std::make_unique<recipes::claim_election_machine>(
           claim_election_options{.path = "/c", .id = std::to_string(who), .epoch_path = "/n"},
-          recipes::claim_patience::wait, std::make_shared<recipes::claim_register>());
+          recipes::campaign_mode::wait, std::make_shared<recipes::claim_register>());
     };
   }
   throw std::invalid_argument("no such subject: " + std::string(name));

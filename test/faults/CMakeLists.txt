@@ -1,7 +1,7 @@
 zkr_add_test(
   faults_client
   client_test.cpp
-  compound_test.cpp
+  multi_step_operation_test.cpp
   driver_test.cpp
   fork_test.cpp
   injected_test.cpp

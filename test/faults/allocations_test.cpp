@@ -127,7 +127,7 @@ class send_buffers : public ::testing::Test {
   std::shared_ptr<transport::native_session> session = std::make_shared<transport::native_session>(
       transport::transport_options{.hosts = "127.0.0.1:1", .chroot = {}, .session_timeout = std::chrono::seconds(12)},
       hears,
-      transport::surroundings{
+      transport::session_environment{
           .clock = clock, .connect = [this](const auto&) { return stream; }, .random = [] { return 0U; }});
   std::uint64_t id = 0;
 };

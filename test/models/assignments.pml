@@ -1,9 +1,9 @@
 /* A task that workers assign to each other has one place, and no worker overlooks its own. See recipes/work_queue/PROTOCOL.md.
  *
- * Each worker makes one take. It may claim alone at any time, as earlier releases do, or join the line. It may serve the line or
+ * Each worker makes one take. It may claim alone at any time, as earlier releases do, or join the waiting list. It may serve the waiting list or
  * withdraw at any time, and an operator may delete one worker's znode. One write loses its reply, and the servers may apply it at any
  * later time, or never. Accepting an assignment and putting it back are one step here, because each only replaces its znode. A round
- * may delete a place without an assignment, and an assignment that has been read may be recalled at any later time. */
+ * may delete an entry without an assignment, and an assignment that has been read may be recalled at any later time. */
 
 #define NOBODY 255
 

@@ -1,7 +1,7 @@
 /* Producers that serve each other's offers store each task once, within the capacity. See recipes/work_queue/PROTOCOL.md.
  *
  * Each producer puts one task. It may append the task itself at any time, as earlier releases do, or post an offer. It may serve the
- * line or withdraw at any time. One write loses its reply, and the servers may apply it at any later time, or never. */
+ * waiting list or withdraw at any time. One write loses its reply, and the servers may apply it at any later time, or never. */
 
 mtype = { append, post, raise, withdraw, serve };
 typedef write { mtype kind; byte sender, marker_version, tail_version, room; byte offers[PRODUCERS] };

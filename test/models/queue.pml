@@ -1,4 +1,4 @@
-/* A contender queue has one holder at most, and is empty once all contenders have left. See recipes/common/queue/PROTOCOL.md.
+/* A contender queue has one holder at most, and is empty once all contenders have left. See recipes/common/contenders/PROTOCOL.md.
  *
  * Each contender has its own session, takes one turn, and may give up while it waits. The session of contender 0 may expire, and up to
  * LOSSES of its creates lose their reply. The servers may apply such a create at any time while the session lives, or never. Every

@@ -199,7 +199,7 @@ def states(found):
 
 RECIPES = ("recipes/", "src/kit/sequence")
 # What the search knows.
-EXPLORED = ("recipes/claim_election/", "recipes/common/claim_register", "recipes/common/queue/queue_",
+EXPLORED = ("recipes/claim_election/", "recipes/common/claim_register", "recipes/common/contenders/queue_",
             "src/kit/sequence", "recipes/semaphore/")
 REGISTRATIONS = ("recipes/broker_registry/", "recipes/common/cache/cache_machine", "recipes/common/registration/kept_node",
                  "recipes/membership/")

@@ -22,7 +22,7 @@ zkr_add_test(
   common/freshness_test.cpp
   service_discovery/instance_chooser_test.cpp
   change_notifications/publication_machine_test.cpp
-  common/queue_machine_test.cpp
+  common/contender_machine_test.cpp
   common/registration_machine_test.cpp
   mutex/revocation_machine_test.cpp
   semaphore/semaphore_machine_test.cpp

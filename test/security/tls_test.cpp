@@ -98,7 +98,7 @@ TEST_F(tls, follow_servers_adds_the_published_tls_ports_and_warns_if_there_are_n
   const auto zk = connect(how).value();
   const auto listed = how.hosts + ",localhost:" + std::to_string(next.secure_port());
   const auto& core = recipe_access::core(zk);
-  EXPECT_TRUE(eventually([&] { return core->read(&detail::session_course::servers) == listed; }));
+  EXPECT_TRUE(eventually([&] { return core->read(&detail::session_manager::servers) == listed; }));
 }
 
 TEST_F(tls, a_folder_of_authorities_will_do) {

@@ -34,8 +34,8 @@ TEST_F(event_log_test, levels_below_the_least_are_left_out) {
 }
 
 TEST_F(event_log_test, warnings_come_seldom_by_kind_and_say_what_was_left_out) {
-  for (int i = 0; i < 10; ++i) log.warn_seldom("closed", {{"reason", "x"}, {"client", std::to_string(i)}});
-  log.warn_seldom("closed", {{"reason", "y"}, {"client", "1"}});
+  for (int i = 0; i < 10; ++i) log.warn_rate_limited("closed", {{"reason", "x"}, {"client", std::to_string(i)}});
+  log.warn_rate_limited("closed", {{"reason", "y"}, {"client", "1"}});
   log.finish();
   EXPECT_EQ(lines, (std::vector<std::string>{"event=closed reason=x client=0", "event=closed reason=y client=1",
                                              "event=closed reason=x suppressed=9"}));

@@ -59,7 +59,7 @@ TEST(fault_rules, find_by_kind_path_prefix_and_session) {
   };
   for (const auto& row : rows) {
     fault_rules table;
-    EXPECT_EQ(fault_rules::complaint(row.rule), nullptr) << row.what;
+    EXPECT_EQ(fault_rules::why_invalid(row.rule), nullptr) << row.what;
     table.add(row.rule);
     EXPECT_EQ(table.match(row.subject).has_value(), row.fits) << row.what;
   }
@@ -77,7 +77,7 @@ TEST(fault_rules, the_first_that_is_due_decides_and_the_others_keep_their_turn) 
 
 TEST(fault_rules, contradictions_are_named) {
   const auto says = [](fault_rule rule) {
-    const char* what = fault_rules::complaint(rule);
+    const char* what = fault_rules::why_invalid(rule);
     return std::string(what == nullptr ? "" : what).substr(0, 4);
   };
   EXPECT_EQ(says({}), "");

@@ -45,7 +45,7 @@ zkr_add_test(
   deposed_test.cpp
   ensemble_session_test.cpp
   ensemble_test.cpp
-  fence_test.cpp
+  write_barrier_test.cpp
   given_up_session_test.cpp
   grant_test.cpp
   lease_rules_test.cpp

@@ -13,7 +13,7 @@ class many_reads final : public recipes::settled_machine {
   explicit many_reads(std::vector<std::size_t>& answered) : settled_machine("reads", "/"), answered_(answered) {}
 
  private:
-  static constexpr std::size_t count = zkr::detail::call_queue::reserve + 10;
+  static constexpr std::size_t count = zkr::detail::call_queue::max_internal_in_flight + 10;
 
   void begin() override {
     for (std::size_t i = 0; i < count; ++i) {

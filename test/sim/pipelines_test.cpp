@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "testing/exploration/dice.hpp"
+#include "testing/exploration/random_source.hpp"
 #include "testing/sim_process.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 
@@ -36,7 +36,7 @@ struct burst {
   duration fault_after = {};
 };
 
-burst draw_burst(dice& random) {
+burst draw_burst(random_source& random) {
   burst one{.write_bytes = std::size_t{160} << 2 * random.below(4)};
   const auto count = 1 + random.below(random.one_in(3) ? 40 : 800);
   while (one.calls.size() < count) {
@@ -205,7 +205,7 @@ TEST(random_pipelines, keep_the_guarantees_of_zookeeper_with_and_without_a_lock)
   const char* const wanted = std::getenv("ZKR_TEST_PIPELINE_SEEDS");
   const auto comfortable = client_options().operation_timeout / 5;
   for (std::uint64_t seed = 1; seed <= (wanted != nullptr ? std::stoull(wanted) : 100); ++seed) {
-    dice random(seed);
+    random_source random(seed);
     const auto latency = 200us + random.of_any_size(50ms);
     application plain(seed, latency, role::without_lock);
     application paced(seed, latency, random.one_in(4) ? role::waiter : role::holder);

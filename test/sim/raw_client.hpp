@@ -39,7 +39,7 @@ struct raw_world {
   }
   /// As the server that has applied most knows it.
   [[nodiscard]] bool is_there(std::string_view path) const {
-    return ensemble.foremost().serving().state().nodes().find(path) != nullptr;
+    return ensemble.most_up_to_date().serving().state().nodes().find(path) != nullptr;
   }
 };
 

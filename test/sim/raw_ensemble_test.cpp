@@ -147,7 +147,7 @@ TEST(sim_raw_ensemble, leader_that_was_overtaken_before_anybody_followed_is_not_
   const auto overtaken = at.follower(1);
   const auto other = at.follower(0);
   members.member(last).kill();
-  ASSERT_TRUE(at.run_until([&] { return members.member(overtaken).doing() == sim_member::role::leading; }));
+  ASSERT_TRUE(at.run_until([&] { return members.member(overtaken).current_role() == sim_member::role::leading; }));
   members.wires().cut(overtaken, other);
   members.wires().cut(overtaken, last);
   members.member(last).start();
@@ -160,7 +160,7 @@ TEST(sim_raw_ensemble, leader_that_was_overtaken_before_anybody_followed_is_not_
   members.wires().heal();
   members.member(last).kill();
   at.run_for(1ms);
-  ASSERT_EQ(members.member(overtaken).doing(), sim_member::role::leading);
+  ASSERT_EQ(members.member(overtaken).current_role(), sim_member::role::leading);
   ASSERT_TRUE(at.run_until([&] { return at.serves(overtaken) && at.serves(other); }));
   for (const auto which : {overtaken, other}) {
     EXPECT_NE(members.member(which).serving().state().nodes().find("/a"), nullptr) << which;

@@ -6,7 +6,7 @@
 #include <map>
 
 #include "sim/subjects/subjects.hpp"
-#include "testing/exploration/dice.hpp"
+#include "testing/exploration/random_source.hpp"
 #include "zkrecipes/recipes/claim_election.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
@@ -23,18 +23,18 @@ using namespace std::chrono_literals;
 using std::chrono::milliseconds;
 
 /// Every order of magnitude is equally likely.
-duration between(dice& random, duration least, duration most) {
+duration between(random_source& random, duration least, duration most) {
   const double ratio = static_cast<double>(most.count()) / static_cast<double>(least.count());
   return std::chrono::ceil<milliseconds>(least * std::pow(ratio, static_cast<double>(random.below(1001)) / 1000));
 }
 
-duration any_duration(dice& random) {
+duration any_duration(random_source& random) {
   if (random.one_in(10)) return random.one_in(2) ? duration(random.below(2)) : duration::max();
   return between(random, 1ms, 240h);
 }
 
 template <typename... Durations>
-void draw_some(dice& random, Durations&... options) {
+void draw_some(random_source& random, Durations&... options) {
   ((random.one_in(3) ? void(options = any_duration(random)) : void()), ...);
 }
 
@@ -44,7 +44,7 @@ struct settings {
   duration timeout{};  ///< As negotiated.
 
   explicit settings(std::uint64_t seed) {
-    dice random(seed);
+    random_source random(seed);
     world.seed = seed;
     world.observers = random.one_in(3) ? 1 + random.below(2) : 0;
     world.servers = world.observers + (random.one_in(8) ? 1 : 3);
@@ -120,7 +120,7 @@ class applicant {
 
   void apply(std::uint64_t seed) {
     if (!refusal().empty()) return;
-    dice random(~seed);
+    random_source random(~seed);
     const auto keep = [this](auto got) {
       if (!got) return errors_->note(got.error());
       grant_ = std::make_shared<std::decay_t<decltype(*got)>>(*std::move(got));
@@ -211,7 +211,7 @@ std::string play_healthy_then_cut_off(const settings& drawn) {
   }
   second.apply(drawn.world.seed);
   const auto overlap = [&] { return first.holds() && second.holds(); };
-  dice random(drawn.world.seed);
+  random_source random(drawn.world.seed);
   EXPECT_FALSE(world.run_until(overlap, 3 * drawn.timeout + random.until(2 * drawn.world.tick_time)))
       << "without a fault";
   if (drawn.allows_progress() && first.time_limit() > patience + 30 * drawn.timeout) {

@@ -43,7 +43,7 @@ MAY_INCLUDE["bench"] = {layer: "" for layer in [*EVERYTHING, "bench"]}
 RECIPE_UTILITIES = {"core/ascii.hpp", "core/atomic_file.hpp", "core/base64.hpp", "core/descriptor.hpp", "core/duration_text.hpp",
                     "core/either_stop.hpp", "core/fork.hpp", "core/per_process.hpp", "core/files/session_file.hpp",
                     "core/hash/sha1.hpp", "core/shell_word.hpp", "kit/acl_inheritance.hpp", "kit/size_estimate.hpp",
-                    "client/backoff.hpp", "client/calls/classify.hpp", "client/compound.hpp", "client/deadline.hpp",
+                    "client/backoff.hpp", "client/calls/classify.hpp", "client/multi_step_operation.hpp", "client/deadline.hpp",
                     "client/holder_names.hpp", "client/lease/lease_record.hpp", "client/retried_read.hpp", "client/session/uuid_layout.hpp"}
 
 # The subdirectories of a layer, and which of their siblings each may include. "" is the layer's own directory.
@@ -86,7 +86,7 @@ PARTS = {
         "faults": ["requests"],
         "": ["state", "storage", "requests", "admin", "config", "faults"],
     },
-    "recipes/common": {"": [], "queue": [""], "cache": [""], "registration": [""]},
+    "recipes/common": {"": [], "contenders": [""], "cache": [""], "registration": [""]},
 }
 # The most files that a directory below src/ or recipes/ may have.
 MOST_FILES = 42

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "recipes/common/campaign.hpp"
-#include "recipes/common/fence_machine.hpp"
+#include "recipes/common/write_barrier_machine.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
@@ -68,11 +68,12 @@ void cache_hub::catch_up(std::int64_t zxid, waits_for what, handler<void> done, 
   // the snapshot has all those changes once the wave that is open at that point is complete.
   limit(client_, settings_.recipe, std::move(done), wait,
         [self = shared_from_this(), what, wait](handler<void> answer) {
-          auto fenced = [self, what, answer = std::move(answer)](result<void> how) mutable {
+          auto after_barrier = [self, what, answer = std::move(answer)](result<void> how) mutable {
             if (!how) return answer(std::move(how));
             self->await(what, std::move(answer));
           };
-          run_machine(self->client_, std::make_unique<fence_machine>(self->settings_.path), std::move(fenced), wait);
+          run_machine(self->client_, std::make_unique<write_barrier_machine>(self->settings_.path),
+                      std::move(after_barrier), wait);
         });
 }
 

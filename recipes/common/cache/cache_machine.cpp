@@ -12,7 +12,7 @@ namespace {
 bool same_data(const stat_t& a, const stat_t& b) noexcept { return a.czxid == b.czxid && a.mzxid == b.mzxid; }
 
 /// Removes a watch that has fired from `watches`. Returns whether it was pending.
-bool take_off(std::unordered_map<std::string, tag>& watches, const watch_fired& fired) {
+bool remove_fired_watch(std::unordered_map<std::string, tag>& watches, const watch_fired& fired) {
   const auto found = watches.find(fired.path);
   if (found == watches.end() || found->second != fired.tag) return false;
   watches.erase(found);
@@ -47,7 +47,7 @@ void cache_machine::on(const event& what, context&, actions& out) {
   } else if (std::holds_alternative<session_begun>(what)) {
     connected_ = true;
     display_.session_began();
-    fence(out);
+    send_barrier(out);
   } else if (const auto* answer = std::get_if<reply>(&what)) {
     on_reply(*answer, out);
   } else if (const auto* fired = std::get_if<watch_fired>(&what)) {
@@ -104,18 +104,18 @@ void cache_machine::end_session() {
 }
 
 /// Sends a write barrier, because the new session's server may lag behind what the previous session saw.
-void cache_machine::fence(actions& out) {
+void cache_machine::send_barrier(actions& out) {
   stage_ = stage::fencing;
-  out.emplace_back(request{fence_ = ++last_tag_, recipes::fence{settings_.path}});
+  out.emplace_back(request{barrier_ = ++last_tag_, recipes::fence{settings_.path}});
 }
 
-void cache_machine::on_fence(const reply& answer, actions& out) {
-  fence_ = 0;
+void cache_machine::on_barrier(const reply& answer, actions& out) {
+  barrier_ = 0;
   if (answer.value) return follow(out);
   switch (classify(answer.value.error())) {
     case trouble::over: return;
     case trouble::refused: display_.unload(answer.value.error(), out); return arm_round(out);
-    default: return fence(out);
+    default: return send_barrier(out);
   }
 }
 
@@ -210,7 +210,7 @@ void cache_machine::want(kind what, std::string path, reach how) {
   enqueue({.what = what, .path = std::move(path), .how = how, .may_add = may_add});
 }
 
-void cache_machine::enqueue(question next) {
+void cache_machine::enqueue(query next) {
   next.wave = cause_;
   if (next.may_add) ++additions_[cause_];
   if (next.how == reach::everything) ++comparisons_;
@@ -224,7 +224,7 @@ void cache_machine::confirm_deletion(std::string path, int earlier) {
 }
 
 /// The watch that the request relied on has fired meanwhile. The retry sets its own, or this could repeat forever.
-void cache_machine::retry(const question& asked) {
+void cache_machine::retry(const query& asked) {
   waves_.retried(cause_);
   const auto queued = wanted_.size();
   want(asked.what, asked.path, asked.how);
@@ -269,7 +269,7 @@ void cache_machine::pump(actions& out) {
   ++batches_;
 }
 
-void cache_machine::ask(question next, actions& out) {
+void cache_machine::ask(query next, actions& out) {
   if (next.what == kind::read && next.how == reach::itself) told_.erase(next.path);
   const auto which = ++last_tag_;
   const bool needs_watch = watch_by_ == cache_watch::one_shots || (next.what == kind::list && needs_member_watch());
@@ -286,7 +286,7 @@ void cache_machine::ask(question next, actions& out) {
 }
 
 void cache_machine::on_reply(const reply& answer, actions& out) {
-  if (answer.tag == fence_) return on_fence(answer, out);
+  if (answer.tag == barrier_) return on_barrier(answer, out);
   if (answer.tag == watch_) return on_watching(answer, out);
   const auto found = asked_.extract(answer.tag);
   if (!found) return;
@@ -324,7 +324,7 @@ void cache_machine::on_reply(const reply& answer, actions& out) {
 
 /// Whether a comparison has found a change that a pending one-shot watch should have reported. The server uses up such a
 /// watch without an event if the client may not read the znode at that moment.
-bool cache_machine::shows_lost_watch(const question& asked, const reply& answer) const {
+bool cache_machine::shows_lost_watch(const query& asked, const reply& answer) const {
   if (!doubts_watches_ || watch_by_ != cache_watch::one_shots || asked.how != reach::everything || asked.watch)
     return false;
   const auto* const here = known_.find(asked.path);
@@ -336,7 +336,7 @@ bool cache_machine::shows_lost_watch(const question& asked, const reply& answer)
   return !same_data(before, now) || before.pzxid != now.pzxid;
 }
 
-void cache_machine::on_failure(const question& asked, const error& why, actions& out) {
+void cache_machine::on_failure(const query& asked, const error& why, actions& out) {
   if (why.code() == errc::no_node) return on_missing(asked);
   switch (classify(why)) {
     case trouble::over:  // session_over or shut_down follows
@@ -356,7 +356,7 @@ void cache_machine::on_failure(const question& asked, const error& why, actions&
   }
 }
 
-void cache_machine::on_read(const question& asked, const node& now, actions& out) {
+void cache_machine::on_read(const query& asked, const node& now, actions& out) {
   sizes_.add(now.data.size());
   const auto* const before = known_.find(asked.path);
   const bool same = before != nullptr && before->node->stat.czxid == now.stat.czxid;
@@ -372,7 +372,7 @@ void cache_machine::on_read(const question& asked, const node& now, actions& out
   want(kind::list, asked.path, std::max(asked.how, reach::children));
 }
 
-void cache_machine::on_listed(const question& asked, const child_list& now, actions& out) {
+void cache_machine::on_listed(const query& asked, const child_list& now, actions& out) {
   if (settings_.members && known_.find(asked.path) == nullptr) take(asked.path, {{}, now.stat});
   const auto* const here = known_.find(asked.path);
   if (here == nullptr) {
@@ -427,7 +427,7 @@ void cache_machine::keep_children(const std::string& path, std::vector<std::stri
   known_.keep_children(path, sorted_names);
 }
 
-void cache_machine::on_exists(const question& asked, const stat_t& now) {
+void cache_machine::on_exists(const query& asked, const stat_t& now) {
   const auto* const here = known_.find(asked.path);
   if (here == nullptr) return compare(asked.path);
   const auto& known = here->node->stat;
@@ -437,7 +437,7 @@ void cache_machine::on_exists(const question& asked, const stat_t& now) {
 }
 
 /// An ACL denies the read. The znode is left out with its descendants, and is requested again in the next round.
-void cache_machine::on_refused(const question& asked, const error& why, actions& out) {
+void cache_machine::on_refused(const query& asked, const error& why, actions& out) {
   const bool caller_is_told = watch_by_ == cache_watch::nothing && (settings_.members || is_root(asked.path));
   const bool is_new = refused_.emplace(asked.path, why).second;
   if (is_new && !caller_is_told) out.emplace_back(emit_action{.what = emit_report, .problem = why});
@@ -451,7 +451,7 @@ void cache_machine::on_refused(const question& asked, const error& why, actions&
 
 /// A confirmation waits for the additions of its own wave and earlier ones. It waits for later ones only for as many round
 /// trips as they need, so steady creations cannot hold it up. With one-shot watches, an addition is a listing and a read.
-void cache_machine::on_missing(const question& asked) {
+void cache_machine::on_missing(const query& asked) {
   const int most_for_later_waves = watch_by_ == cache_watch::one_shots ? 3 : 1;
   const bool may_be_replaced =
       !additions_.empty() && (asked.confirmations < most_for_later_waves || additions_.begin()->first <= asked.wave);
@@ -465,7 +465,7 @@ void cache_machine::on_gone(const std::string& path) {
   if (!is_root(path) || watch_by_ != cache_watch::one_shots || of_nodes_.contains(path)) return;
   // A second request would delay the wave, and with it the report of the deletion.
   const bool is_queued = std::ranges::any_of(
-      wanted_, [&](const question& one) { return one.what == kind::exists && one.path == path && one.wave <= cause_; });
+      wanted_, [&](const query& one) { return one.what == kind::exists && one.path == path && one.wave <= cause_; });
   if (!is_queued) want(kind::exists, path);
 }
 
@@ -474,8 +474,8 @@ void cache_machine::on_gone(const std::string& path) {
 void cache_machine::on_watch(const watch_fired& fired) {
   if (!has_watches()) return;
   const bool of_tree = fired.tag == watch_ && depth_of(fired.path) <= settings_.max_depth;
-  const bool of_node = of_tree || take_off(of_nodes_, fired);
-  if (!of_node && !take_off(of_children_, fired)) return;
+  const bool of_node = of_tree || remove_fired_watch(of_nodes_, fired);
+  if (!of_node && !remove_fired_watch(of_children_, fired)) return;
   if (stage_ == stage::failed) return;
   switch (fired.type) {
     case watch_event_type::children_changed: return want(kind::list, fired.path, reach::children);
@@ -502,7 +502,7 @@ void cache_machine::arm_round(actions& out) {
 void cache_machine::on_round(actions& out) {
   round_ = 0;
   if (watch_by_ == cache_watch::whole_tree || !refused_.empty()) arm_round(out);
-  if (stage_ == stage::fencing && fence_ == 0) return fence(out);
+  if (stage_ == stage::fencing && barrier_ == 0) return send_barrier(out);
   if (stage_ == stage::failed) return reload_if_due(out);
   if (stage_ != stage::following || !connected_) return;
   if (!watch_stands_ && watch_ == 0) return follow(out);

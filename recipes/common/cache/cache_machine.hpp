@@ -75,7 +75,7 @@ class cache_machine final : public machine {
   };
   /// How much of a node is to be compared with the server.
   enum class reach : std::uint8_t { itself, children, everything };
-  struct question {
+  struct query {
     kind what = kind::read;
     std::string path;
     reach how = reach::itself;
@@ -90,32 +90,32 @@ class cache_machine final : public machine {
 
   void on_reply(const reply& answer, actions& out);
   void on_watching(const reply& answer, actions& out);
-  void on_fence(const reply& answer, actions& out);
-  void on_read(const question& asked, const node& now, actions& out);
-  void on_listed(const question& asked, const child_list& now, actions& out);
-  void on_exists(const question& asked, const stat_t& now);
-  void on_failure(const question& asked, const error& why, actions& out);
-  void on_refused(const question& asked, const error& why, actions& out);
-  void on_missing(const question& asked);
+  void on_barrier(const reply& answer, actions& out);
+  void on_read(const query& asked, const node& now, actions& out);
+  void on_listed(const query& asked, const child_list& now, actions& out);
+  void on_exists(const query& asked, const stat_t& now);
+  void on_failure(const query& asked, const error& why, actions& out);
+  void on_refused(const query& asked, const error& why, actions& out);
+  void on_missing(const query& asked);
   void on_gone(const std::string& path);
   void on_watch(const watch_fired& fired);
   void on_round(actions& out);
 
   void proceed(actions& out);
   void end_session();
-  void fence(actions& out);
+  void send_barrier(actions& out);
   void follow(actions& out);
   void compare_anew();
   void keep_member_watch();
   void compare(const std::string& path);
   void want(kind what, std::string path, reach how = reach::itself);
-  void enqueue(question next);
+  void enqueue(query next);
   void confirm_deletion(std::string path, int earlier = 0);
   void keep_children(const std::string& path, std::vector<std::string> sorted_names);
-  void retry(const question& asked);
+  void retry(const query& asked);
   void take_turns(std::size_t siblings);
   void pump(actions& out);
-  void ask(question next, actions& out);
+  void ask(query next, actions& out);
   std::unordered_map<std::string, tag>& watches_by(kind what) { return what == kind::list ? of_children_ : of_nodes_; }
   bool take(const std::string& path, node now);
   void forget(const std::string& path);
@@ -133,7 +133,7 @@ class cache_machine final : public machine {
   [[nodiscard]] bool listed_with(const std::string& path) const;
   [[nodiscard]] bool is_being_read(const std::string& path) const;
   [[nodiscard]] bool needs_member_watch() const;
-  [[nodiscard]] bool shows_lost_watch(const question& asked, const reply& answer) const;
+  [[nodiscard]] bool shows_lost_watch(const query& asked, const reply& answer) const;
 
   const cache_settings settings_;
   cache_watch watch_by_;  ///< Becomes `one_shots` if the recursive watch is unavailable.
@@ -141,7 +141,7 @@ class cache_machine final : public machine {
   tag last_tag_ = 0;
   stage stage_ = stage::idle;
   bool connected_ = false;
-  tag fence_ = 0;
+  tag barrier_ = 0;
   tag round_ = 0;
   tag latest_read_ = 0;  ///< The highest tag of a read that has its reply.
 
@@ -152,7 +152,7 @@ class cache_machine final : public machine {
   std::unordered_map<std::string, tag> of_children_;
 
   known_tree known_;
-  std::deque<question> wanted_;
+  std::deque<query> wanted_;
   /// The znodes for which `wanted_` holds a read of that znode alone, with the wave of that read.
   std::unordered_map<std::string, read_waves::number> told_;
   read_waves waves_;
@@ -166,7 +166,7 @@ class cache_machine final : public machine {
   bool skipped_round_ = false;
   std::size_t reload_wait_ = 0;  ///< In rounds, before the latest attempt.
   std::size_t rounds_to_reload_ = 0;
-  std::unordered_map<tag, question> asked_;
+  std::unordered_map<tag, query> asked_;
   size_estimate sizes_;
   std::map<std::string, error> refused_;
   std::string looked_at_;  ///< The last path in the previous round's sample.

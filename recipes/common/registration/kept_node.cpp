@@ -18,7 +18,7 @@ bool kept_node::claim(const stat_t& found, std::int64_t session) {
     const bool ours = persistent() ? found.ephemeral_owner == 0
                                    : found.ephemeral_owner == session && claims_->take(session, found.czxid);
     if (!ours) return false;
-    let_go();
+    release_claim();
     czxid_ = found.czxid;
     session_ = found.ephemeral_owner;
     has_claim_ = !persistent();
@@ -27,7 +27,7 @@ bool kept_node::claim(const stat_t& found, std::int64_t session) {
   return true;
 }
 
-void kept_node::let_go() {
+void kept_node::release_claim() {
   if (czxid_ && has_claim_) claims_->drop(session_, *czxid_);
   czxid_.reset();
 }

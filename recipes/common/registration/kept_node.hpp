@@ -41,14 +41,14 @@ class kept_node {
       : settings_(settings), claims_(std::move(claims)) {}
   kept_node(const kept_node&) = delete;
   kept_node& operator=(const kept_node&) = delete;
-  ~kept_node() { let_go(); }
+  ~kept_node() { release_claim(); }
 
   [[nodiscard]] bool guarded() const { return !settings_.generation_path.empty(); }
   [[nodiscard]] bool persistent() const { return settings_.mode == create_mode::persistent; }
 
   /// Returns whether `found` is this registration's znode, and if so records its version.
   bool claim(const stat_t& found, std::int64_t session);
-  void let_go();
+  void release_claim();
   /// Tells the other registrations of this client that our znode is about to be deleted.
   void announce_removal();
   /// Whether another registration of this client has called announce_removal() for the znode.

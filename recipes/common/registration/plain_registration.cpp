@@ -13,7 +13,8 @@ void start_plain_registration(const operations& client, const persistent_node_op
     return done(error(errc::invalid_argument, node_recipe, options.path, "mode: must be ephemeral or persistent"));
   }
   rival_judge judge = [rival_policy = options.rival, path = options.path](const node& rival, bool) -> std::any {
-    if (rival_policy == rival_node::fail) return registration_machine::give_way{held_by(node_recipe, path, rival)};
+    if (rival_policy == rival_node::fail)
+      return registration_machine::yield_to_rival{held_by(node_recipe, path, rival)};
     return registration_machine::await_rival{rival.stat, duration::zero()};
   };
   registration_settings settings{.recipe = node_recipe,

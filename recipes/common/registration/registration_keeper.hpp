@@ -13,7 +13,7 @@
 
 namespace zkr::recipes {
 
-/// Decides what to do about another owner's znode, and returns await_rival, replace_rival or give_way (see
+/// Decides what to do about another owner's znode, and returns await_rival, replace_rival or yield_to_rival (see
 /// registration_machine). `waited` is true if an earlier await_rival for this znode has timed out. It runs on the
 /// client's inner strand.
 using rival_judge = unique_function<std::any(const node& rival, bool waited)>;

@@ -16,7 +16,7 @@ registration_machine::registration_machine(registration_settings settings, std::
 
 void registration_machine::begin() {
   if (settings_.data_in_session) wanted_.data = std::exchange(settings_.data_in_session, nullptr)();
-  if (!is_over()) return try_anew();
+  if (!is_over()) return retry();
   node_.czxid() ? examine() : settle();
 }
 
@@ -53,7 +53,7 @@ void registration_machine::on_suspended() {
 void registration_machine::on_reconnected() {
   // An election or a restart closes every connection, and gives every session its full timeout again, also the rival's.
   if (wait_.limit > duration::zero()) restart_wait();
-  if (node_.czxid() && was_present_ && !is_over()) say_present();
+  if (node_.czxid() && was_present_ && !is_over()) report_present();
   // Servers that were restored from a backup may have earlier data or an earlier owner's znode, which no watch reports.
   if (stage_ != stage::present || sent_ || removing_) return;
   if (has_stored_) return settle();
@@ -67,7 +67,7 @@ void registration_machine::on_told(const std::any& what) {
     if (stage_ == stage::present && !sent_ && !removing_) unconfirmed_ ? settle() : store();
   }
   if (stage_ != stage::judging) return;
-  if (const auto* yield = std::any_cast<give_way>(&what)) {
+  if (const auto* yield = std::any_cast<yield_to_rival>(&what)) {
     fail(yield->why);
   } else if (const auto* wait = std::any_cast<await_rival>(&what)) {
     if (wait->rival.czxid == rival_->stat.czxid) await(wait->rival, wait->at_most);
@@ -79,7 +79,7 @@ void registration_machine::on_told(const std::any& what) {
 
 // ---- creating the znode ---------------------------------------------------------------------------------------------
 
-void registration_machine::try_anew() {
+void registration_machine::retry() {
   made_parents_ = false;
   node_.guarded() ? look() : make_claim();
 }
@@ -191,7 +191,7 @@ void registration_machine::on_looked(settled<node> found) {
   // A delayed copy of a create can replace our znode with one that has older data.
   const bool is_gone = !found || (found->stat.ephemeral_owner == session_id() && found->stat.czxid != node_.czxid());
   if (is_gone && stage_ == stage::present) return on_change(watch_event_type::removed);
-  if (!found) return nobody_there();
+  if (!found) return on_missing();
   // Another registration of this client may be deleting the znode. The wait for that is limited, because the server may
   // reject the deletion.
   const bool would_adopt = node_.persistent() && !was_present_ && !is_over() && found->stat.ephemeral_owner == 0;
@@ -200,19 +200,19 @@ void registration_machine::on_looked(settled<node> found) {
   if (node_.claim(found->stat, session_id())) return take(*found);
   if (is_over()) return end();
   lose_claim();
-  meet(*found);
+  on_conflict(*found);
 }
 
 void registration_machine::on_change(watch_event_type change) {
   if (change == watch_event_type::removed) {
     lose_claim();
-    return try_anew();
+    return retry();
   }
   if (stage_ != stage::present) return look();
   ask(read_node{path(), true}, &registration_machine::on_looked, &registration_machine::on_change);
 }
 
-void registration_machine::nobody_there() {
+void registration_machine::on_missing() {
   if (is_over()) return end();
   lose_claim();
   stop_waiting();
@@ -220,14 +220,14 @@ void registration_machine::nobody_there() {
     case attempt::refused: return refused(*refusal_);
     case attempt::lacks_parent: return make_parents();
     case attempt::made:
-    case attempt::beaten: return try_anew();
+    case attempt::beaten: return retry();
     default: return make_claim();
   }
 }
 
 // ---- another owner's znode ------------------------------------------------------------------------------------------
 
-void registration_machine::meet(const node& rival) {
+void registration_machine::on_conflict(const node& rival) {
   const auto owner = rival.stat.ephemeral_owner;
   if (owner == session_id() && node_.is_being_removed(rival.stat)) return await(rival.stat);
   if (owner != session_id() && node_.was_ours(owner)) {
@@ -283,7 +283,7 @@ void registration_machine::take(const node& found) {
   go_on("present");
   was_present_ = true;
   reported_ = false;
-  say_present();
+  report_present();
   const bool is_exposed = node_.is_exposed_at(found.stat.version);
   // While the registration is present, it does not overwrite data that another client has written.
   const bool is_new = std::exchange(stage_, stage::present) != stage::present;
@@ -302,7 +302,7 @@ void registration_machine::adopt() {
     fail(stored.error());
   };
   write_znode(node_.change(wanted_.data), changed);
-  node_.let_go();
+  node_.release_claim();
 }
 
 void registration_machine::store() {
@@ -327,7 +327,7 @@ void registration_machine::on_stored(settled<reply_value> stored) {
   if (sent.serial != wanted_.serial) store();
 }
 
-void registration_machine::say_present() {
+void registration_machine::report_present() {
   const auto generation = node_.generation();
   act(emit_action{
       .what = emit_present, .text = generation ? std::to_string(*generation) : "", .number = *node_.czxid()});
@@ -335,7 +335,7 @@ void registration_machine::say_present() {
 
 void registration_machine::lose_claim() {
   if (node_.czxid() && was_present_) act(emit_action{.what = emit_absent});
-  node_.let_go();
+  node_.release_claim();
 }
 
 // ---- deleting the znode ---------------------------------------------------------------------------------------------
@@ -347,7 +347,7 @@ void registration_machine::remove() {
   const auto removed = [this](settled<reply_value> gone) {
     if (gone.is(errc::not_empty)) conclude({.what = emit_failed, .problem = gone.error()});
     if (gone || gone.is(errc::not_empty)) return end();
-    gone.is(errc::no_node) || gone.is(errc::bad_version) ? examine() : rest(gone.error());
+    gone.is(errc::no_node) || gone.is(errc::bad_version) ? examine() : back_off(gone.error());
   };
   write_znode(node_.removal(), removed);
 }
@@ -360,7 +360,7 @@ void registration_machine::examine() {
   if (node_.guarded())
     ask_behind<read_operation>(check_exists{settings_.generation_path}, &registration_machine::on_generation);
   ask_behind(check_exists{path()}, [this](settled<stat_t> found) {
-    if (!found && !found.is(errc::no_node)) return rest(found.error());
+    if (!found && !found.is(errc::no_node)) return back_off(found.error());
     if (!found || (node_.persistent() && found->czxid != node_.czxid())) return end();
     // An unclaimed newer znode of this session comes from a delayed copy of a create.
     node_.claim(*found, session_id()) ? remove() : end();
@@ -369,12 +369,12 @@ void registration_machine::examine() {
 
 /// Called if the server rejects a create or a read of the znode or of its generation znode.
 void registration_machine::refused(const error& why) {
-  if (was_present_) return rest(why);
+  if (was_present_) return back_off(why);
   blame(why);
   node_.czxid() ? remove() : end();
 }
 
-void registration_machine::rest(const error& refusal) {
+void registration_machine::back_off(const error& refusal) {
   if (!std::exchange(reported_, true)) report(refusal);
   enter("pausing");
   stage_ = stage::pausing;

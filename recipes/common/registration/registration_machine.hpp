@@ -20,7 +20,7 @@ class registration_machine final : public settled_machine {
   static constexpr int emit_suspended = 2;
   /// Our znode is gone, and is about to be recreated.
   static constexpr int emit_absent = 3;
-  /// Another owner's znode exists, and is stored in `*rival`. Reply with await_rival, replace_rival or give_way. `text`
+  /// Another owner's znode exists, and is stored in `*rival`. Reply with await_rival, replace_rival or yield_to_rival. `text`
   /// is "waited" if an earlier await_rival has timed out.
   static constexpr int emit_rival = 4;
   /// The znode has the data with the serial `number` or newer data. If `problem` is set, the write was rejected.
@@ -46,7 +46,7 @@ class registration_machine final : public settled_machine {
   struct replace_rival {
     stat_t rival;
   };
-  struct give_way {
+  struct yield_to_rival {
     error why;
   };
 
@@ -69,9 +69,9 @@ class registration_machine final : public settled_machine {
   void on_reconnected() override;
   void on_reply_lost() override;
   void on_told(const std::any& what) override;
-  void on_end() override { node_.let_go(); }
+  void on_end() override { node_.release_claim(); }
 
-  void try_anew();
+  void retry();
   void begin_look();
   void look();
   void settle();
@@ -83,9 +83,9 @@ class registration_machine final : public settled_machine {
   void on_claimed(settled<reply_value> made);
   void on_looked(settled<node> found);
   void on_change(watch_event_type change);
-  void nobody_there();
+  void on_missing();
 
-  void meet(const node& rival);
+  void on_conflict(const node& rival);
   void await(const stat_t& rival, duration at_most = {});
   void restart_wait();
   void stop_waiting();
@@ -94,13 +94,13 @@ class registration_machine final : public settled_machine {
   void adopt();
   void store();
   void on_stored(settled<reply_value> stored);
-  void say_present();
+  void report_present();
   void lose_claim();
 
   void remove();
   void examine();
   void refused(const error& why);
-  void rest(const error& refusal);
+  void back_off(const error& refusal);
 
   registration_settings settings_;
   const std::shared_ptr<node> rival_;

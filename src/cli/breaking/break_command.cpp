@@ -102,7 +102,7 @@ int occupy(client& with, const contender_status& holder, duration lease, signal_
   recipes::remove_at(instead, holder.path, holder.node.stat.version);
   instead.create(holder.path, detail::with_mark(""), create_options{.mode = create_mode::ephemeral});
   if (const auto taken = with.commit(std::move(instead)); !taken) {
-    complain(taken.error());
+    print_error(taken.error());
     // The write may have been applied, and then our session has to outlast the lease.
     std::_Exit(final_status(exit_status::failure));
   }
@@ -119,7 +119,7 @@ int occupy(client& with, const contender_status& holder, duration lease, signal_
 int break_lock(const connection_settings& given_settings, const break_arguments& given) {
   auto settings = given_settings;
   settings.session_timeout = longest_session_request;
-  auto with = connect_or_complain(settings);
+  auto with = connect_or_print_error(settings);
   if (!with) return exit_status::failure;
   // The lease of a partition does not depend on its znode, so deleting that znode would allow two owners.
   const auto parent = parent_path(given.path);
@@ -132,7 +132,7 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
                      printable(group));
   }
   const auto found = read_lock_status(*with, given.path, {}, if_private::include);
-  if (!found) return complain(found.error());
+  if (!found) return print_error(found.error());
   if (found->contenders.empty() && is_work_queue(*with, given.path, found->unknown_names())) {
     return exit_with(
         exit_status::failure,
@@ -148,7 +148,7 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
   if (found->reservation) {  // It is deleted like a directory, after its steps have been broken.
     if (given.lease) print_message("warning: --lease has no effect on a reservation");
     const auto removed = tree_removal(settings, *with, true).remove(holder->path);
-    if (!removed && removed.error().code() != errc::no_node) return complain(removed.error());
+    if (!removed && removed.error().code() != errc::no_node) return print_error(removed.error());
     return exit_with(exit_status::ok, "{} is taken from {}", path, name);
   }
 
@@ -164,7 +164,8 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
   if (holder->path == given.path) {
     request.epoch_path = given.epoch_path.empty() ? recipes::default_epoch_path(given.path) : given.epoch_path;
     const auto epoch = with->exists(request.epoch_path);
-    if (!epoch && (epoch.error().code() != errc::no_node || !given.epoch_path.empty())) return complain(epoch.error());
+    if (!epoch && (epoch.error().code() != errc::no_node || !given.epoch_path.empty()))
+      return print_error(epoch.error());
     // A claim_election writes its znode once in the transaction that creates it. Kafka's controller does not.
     if (!epoch || holder->node.stat.version == 0) {
       if (given.lease) return occupy(*with, *holder, *given.lease, signals);
@@ -207,7 +208,7 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
         "znode (on the epoch znode of a claim election), and DELETE permission on the parent for --lease; {}",
         name, path, printable(outcome.error().path()), permission_advice());
   }
-  if (!outcome) return complain(outcome.error());
+  if (!outcome) return print_error(outcome.error());
   if (*outcome == detail::break_result::overwritten) {
     return exit_with(exit_status::failure,
                      "break: {} may still hold {}: another client has written its znode, so the holder may have missed "

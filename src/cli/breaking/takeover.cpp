@@ -12,7 +12,7 @@
 #include "cli/status/recognition.hpp"
 #include "core/duration_text.hpp"
 #include "recipes/claim_election/epoch_path.hpp"
-#include "recipes/common/queue/reservation_name.hpp"
+#include "recipes/common/contenders/reservation_name.hpp"
 #include "recipes/leader_election/ranks.hpp"
 #include "recipes/partition_group/group_records.hpp"
 #include "recipes/semaphore/layout.hpp"
@@ -40,44 +40,45 @@ bool has_protected_name(std::string_view path) { return node_name(path).starts_w
 /// Whether `znode` belongs to a zkr that runs this process as its command, at any depth.
 bool runs_under(const std::string& znode) { return std::ranges::count(enclosing_holders(), znode) != 0; }
 
-bool has_election_marker(std::string_view path) { return has_marker(path, recipes::latch_marker); }
+bool has_election_pattern(std::string_view path) { return has_pattern(path, recipes::latch_pattern); }
 
-bool has_lock_marker(std::string_view path) {
-  return has_marker(path, recipes::mutex_marker) || has_marker(path, recipes::writer_marker) ||
-         has_marker(path, recipes::reader_marker);
+bool has_lock_pattern(std::string_view path) {
+  return has_pattern(path, recipes::mutex_pattern) || has_pattern(path, recipes::writer_pattern) ||
+         has_pattern(path, recipes::reader_pattern);
 }
 
 /// Returns the name pattern of a contender that every contender of the same kind as `other` would wait for.
-std::string_view exclusive_marker_beside(std::string_view other) {
-  if (has_election_marker(other)) return recipes::latch_marker;
-  if (is_kazoos(other) && !has_lock_marker(other)) return recipes::kazoos_lock_marker;
-  return is_reader(other) || has_marker(other, recipes::writer_marker) ? recipes::writer_marker : recipes::mutex_marker;
+std::string_view exclusive_pattern_beside(std::string_view other) {
+  if (has_election_pattern(other)) return recipes::latch_pattern;
+  if (belongs_to_kazoo(other) && !has_lock_pattern(other)) return recipes::kazoo_lock_pattern;
+  return is_reader(other) || has_pattern(other, recipes::writer_pattern) ? recipes::writer_pattern
+                                                                         : recipes::mutex_pattern;
 }
 
 /// A contender of kazoo or of another protocol counts in every queue of its directory.
 bool counts_in_queue(std::string_view path, std::string_view kind) {
-  if (has_marker(path, kind)) return true;
-  return kind == recipes::latch_marker ? !has_lock_marker(path) : !has_election_marker(path);
+  if (has_pattern(path, kind)) return true;
+  return kind == recipes::latch_pattern ? !has_lock_pattern(path) : !has_election_pattern(path);
 }
 
 /// Whether an own pattern (see with_own_patterns) makes the election and the lock in one directory wait for each other.
 bool form_one_queue(const std::vector<std::string>& names) {
   for (const auto& pattern : with_own_patterns({}, names)) {
     auto matching = names;
-    std::erase_if(matching, [&pattern](const auto& one) { return !has_marker(one, pattern); });
-    if (std::any_of(matching.begin(), matching.end(), has_election_marker) &&
-        std::any_of(matching.begin(), matching.end(), has_lock_marker))
+    std::erase_if(matching, [&pattern](const auto& one) { return !has_pattern(one, pattern); });
+    if (std::any_of(matching.begin(), matching.end(), has_election_pattern) &&
+        std::any_of(matching.begin(), matching.end(), has_lock_pattern))
       return true;
   }
   return false;
 }
 
 /// Blockers copy the first own pattern in their queue, so that the client that uses this pattern waits for them too.
-std::string blocker_marker(const std::vector<std::string>& queue, std::string_view kind) {
+std::string blocker_suffix(const std::vector<std::string>& queue, std::string_view kind) {
   for (const auto& one : queue) {
-    for (const auto marker : {recipes::mutex_marker, recipes::latch_marker}) {
-      const auto pattern = detail::own_pattern_in(node_name(one), marker);
-      if (!pattern.empty()) return fmt::format("{}{}{}", marker, detail::own_pattern_infix, pattern);
+    for (const auto recipe_pattern : {recipes::mutex_pattern, recipes::latch_pattern}) {
+      const auto pattern = detail::own_pattern_in(node_name(one), recipe_pattern);
+      if (!pattern.empty()) return fmt::format("{}{}{}", recipe_pattern, detail::own_pattern_infix, pattern);
     }
   }
   return std::string(kind);
@@ -129,17 +130,17 @@ result<bool> takeover::advance(const scanned_tree& tree) {
   for (const auto& [path, stat] : tree.ephemerals) {
     if (stat.ephemeral_owner == session_ || !may_be_contender(path)) continue;
     const std::string directory(parent_path(path));
-    if (!has_marker(path, recipes::lease_marker)) {
-      queues[directory].insert(exclusive_marker_beside(path));
+    if (!has_pattern(path, recipes::lease_pattern)) {
+      queues[directory].insert(exclusive_pattern_beside(path));
     } else if (can_ask(directory, path)) {
       ask(directory, {.path = path});
       if (node_name(directory) == recipes::semaphore_layout::leases && path != root)
-        queues[recipes::semaphore_layout::locks_of(parent_path(directory))].insert(recipes::mutex_marker);
+        queues[recipes::semaphore_layout::locks_of(parent_path(directory))].insert(recipes::mutex_pattern);
     }
   }
   for (auto& [directory, kinds] : queues) {
-    if (kinds.size() > 1) kinds.erase(recipes::kazoos_lock_marker);  // its contenders count in the other queues
-    if (kinds.contains(recipes::writer_marker)) kinds.erase(recipes::mutex_marker);  // they wait for each other
+    if (kinds.size() > 1) kinds.erase(recipes::kazoo_lock_pattern);  // its contenders count in the other queues
+    if (kinds.contains(recipes::writer_pattern)) kinds.erase(recipes::mutex_pattern);  // they wait for each other
     if (!has_ended() && !given_up_.contains(directory)) take_queues(directory, kinds, root);
   }
   // Only the following steps disturb other clients.
@@ -170,14 +171,14 @@ void takeover::take_queues(const std::string& directory, const std::set<std::str
   has_acted_ = has_acted_ || (!children && children.error().code() != errc::no_node);
   if (!children) return;
   pauses_[directory] = recipes::pause_in(children->names);
-  const std::vector<std::string> markers(recipes::all_markers.begin(), recipes::all_markers.end());
-  const auto sorted = recipes::sort_contenders(children->names, with_own_patterns(markers, children->names));
+  const std::vector<std::string> patterns(recipes::all_patterns.begin(), recipes::all_patterns.end());
+  const auto sorted = recipes::sort_contenders(children->names, with_own_patterns(patterns, children->names));
   const bool is_one_queue = form_one_queue(children->names);
   for (const auto kind : kinds) {
     std::vector<std::string> queue;
     for (const auto& one : sorted.ordered) {
       auto path = join_path(directory, one.name);
-      if (has_marker(path, recipes::lease_marker) || recipes::belongs_to_pause(path)) continue;
+      if (has_pattern(path, recipes::lease_pattern) || recipes::belongs_to_pause(path)) continue;
       if (is_one_queue || counts_in_queue(path, kind)) queue.push_back(std::move(path));
     }
     take_queue(directory, kind, queue, root);
@@ -212,7 +213,7 @@ void takeover::take_queue(const std::string& directory, std::string_view kind, c
     if (!can_ask(directory, ahead[i])) return;
     ask(directory, {.path = ahead[i]});
   }
-  const auto blocked = is_blocked ? errc::ok : add_blockers(directory, blocker_marker(queue, kind), queue);
+  const auto blocked = is_blocked ? errc::ok : add_blockers(directory, blocker_suffix(queue, kind), queue);
   if (blocked == errc::no_auth) leave_open(directory, kind, ahead.size() > holders);
   if (blocked == errc::ok && ahead.size() > holders) blocked_queues_.emplace_back(std::move(ahead), holders);
 }
@@ -238,7 +239,7 @@ void takeover::take_contender(const std::string& directory, detail::break_reques
 }
 
 /// Adds blockers to the queue, so that no later contender gets the lock.
-errc takeover::add_blockers(const std::string& directory, std::string_view marker,
+errc takeover::add_blockers(const std::string& directory, std::string_view recipe_pattern,
                             const std::vector<std::string>& queue) {
   // Blockers that this client may not delete would keep it from deleting the tree.
   const auto trial = join_path(directory, blocker_prefix_ + "trial");
@@ -248,7 +249,7 @@ errc takeover::add_blockers(const std::string& directory, std::string_view marke
     if (is_blocker(one)) writes.remove(one);  // Another client has deleted the other blocker.
   }
   for (std::ptrdiff_t i = 0; i < blockers_per_queue; ++i) {
-    writes.create(join_path(directory, blocker_prefix_ + std::string(marker)), remover_id,
+    writes.create(join_path(directory, blocker_prefix_ + std::string(recipe_pattern)), remover_id,
                   create_options{.mode = create_mode::ephemeral_sequential});
   }
   const auto added = in_time(on_.commit(std::move(writes)));
@@ -257,7 +258,7 @@ errc takeover::add_blockers(const std::string& directory, std::string_view marke
 }
 
 /// A lock that this client may not hold can be deleted only if one break leaves it free, and only together with the whole tree.
-/// @param kind  The marker of the queue, or "" for a claim election.
+/// @param kind  The name pattern of the queue, or "" for a claim election.
 void takeover::leave_open(const std::string& lock, std::string_view kind, bool has_waiters) {
   const bool is_first_holder = open_locks_.emplace(lock, kind).second;
   if (is_first_holder && !has_waiters && is_tree_small_) return;
@@ -517,7 +518,7 @@ void takeover::await_answers() {
     asked.emplace_back(locks_[i], requests_[i].path);
     print_message(
         "asking {} to give up {}; waiting until it does or its session expires", name,
-        printable(has_marker(requests_[i].path, recipes::lease_marker) ? without_leases(locks_[i]) : locks_[i]));
+        printable(has_pattern(requests_[i].path, recipes::lease_pattern) ? without_leases(locks_[i]) : locks_[i]));
     requests.push_back(std::move(requests_[i]));
   }
   requests_.clear();

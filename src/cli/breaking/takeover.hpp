@@ -63,7 +63,7 @@ class takeover {
                   const std::string& root);
   void take_contender(const std::string& directory, detail::break_request contender, std::vector<std::string> queue,
                       std::size_t holders);
-  [[nodiscard]] errc add_blockers(const std::string& directory, std::string_view marker,
+  [[nodiscard]] errc add_blockers(const std::string& directory, std::string_view recipe_pattern,
                                   const std::vector<std::string>& queue);
   void leave_open(const std::string& lock, std::string_view kind, bool has_waiters);
   void send_back_waiters();

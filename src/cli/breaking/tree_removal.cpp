@@ -173,11 +173,11 @@ result<scanned_tree> scan_tree(const operations& on, std::optional<duration> tim
 
 /// Fails if a process relies on a znode of the tree, and a takeover cannot make it give that znode up.
 /// @return The expired reservations.
-result<znode_versions> check_reliance(const operations& on, const connection_settings& settings,
-                                      const scanned_tree& tree) {
+result<znode_versions> check_not_in_use(const operations& on, const connection_settings& settings,
+                                        const scanned_tree& tree) {
   znode_versions expired;
   const auto& root = tree.znodes.front().path;
-  reliance_check users(on, &settings);
+  in_use_check users(on, &settings);
   for (const auto& [path, stat] : tree.ephemerals) {
     if (path != root) users.add_ephemeral(path);
   }
@@ -253,7 +253,7 @@ result<void> tree_removal::remove_in_rounds(const std::string& root) {
     const auto began = boot_clock::now();
     auto tree = scan_tree(on, settings_.timeout, root, round == 0);
     if (!tree) return round > 0 && tree.error().code() == errc::no_node ? result<void>() : tree.error();
-    const auto expired = is_break_ ? result<znode_versions>(znode_versions()) : check_reliance(on, settings_, *tree);
+    const auto expired = is_break_ ? result<znode_versions>(znode_versions()) : check_not_in_use(on, settings_, *tree);
     if (!expired) return expired.error();
     bool has_acted = false;
     if (!tree->ephemerals.empty()) {

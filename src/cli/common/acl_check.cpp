@@ -66,7 +66,7 @@ int check_own_access(operations& client, std::string_view origin, const acl_list
                      origin, permission_letters(use.needed));
   }
   // Any other error is not about the ACL, and the command reports it.
-  return is_unanswered(failure) ? complain(failure) : exit_status::ok;
+  return is_unanswered(failure) ? print_error(failure) : exit_status::ok;
 }
 
 /// A digest ID without its hash, which servers hide from most clients.
@@ -160,7 +160,7 @@ int choose_acl(operations client, const connection_settings& with, acl_list& acl
     return status;
   }
   const auto above = find_inheritance(client, use, wait);
-  if (!above) return complain(above.error());
+  if (!above) return print_error(above.error());
   const acl_list& setting = with.other.default_acl;
   if (above->acl && (setting.empty() || (public_permissions(*above->acl) & ~public_permissions(setting)) == 0)) {
     acl = *above->acl;
@@ -190,7 +190,7 @@ std::optional<client> connect_for_acl(const connection_settings& with) {
   auto connected = connect_client(make_client_options(with), {.timeout = with.timeout.value_or(default_timeout)},
                                   nullptr, usual_permissions);
   if (connected.client) return *std::move(connected.client);
-  complain_about_connecting(connected, with);
+  print_connect_error(connected, with);
   return std::nullopt;
 }
 

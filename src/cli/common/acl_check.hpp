@@ -37,7 +37,7 @@ struct acl_use {
 /// Whether ZKR_DEFAULT_ACL is the open ACL, or the client has neither that setting nor credentials.
 [[nodiscard]] bool defaults_to_open_acl(const connection_settings& with);
 
-/// Like connect_or_complain(). A client may create its chroot with the ACL while it connects, which is before
+/// Like connect_or_print_error(). A client may create its chroot with the ACL while it connects, which is before
 /// choose_acl() runs. This client does so only if the ACL gives it `usual_permissions`.
 [[nodiscard]] std::optional<client> connect_for_acl(const connection_settings& with);
 

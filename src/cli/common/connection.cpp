@@ -106,10 +106,10 @@ connect_outcome connect_client(client_options options, const call_options& wait,
   return {std::move(made), std::move(last_attempt)};
 }
 
-std::optional<client> connect_or_complain(const connection_settings& with) {
+std::optional<client> connect_or_print_error(const connection_settings& with) {
   auto connected = connect_client(make_client_options(with), {.timeout = with.timeout.value_or(default_timeout)});
   if (connected.client) return *std::move(connected.client);
-  complain_about_connecting(connected, with);
+  print_connect_error(connected, with);
   return std::nullopt;
 }
 
@@ -122,7 +122,7 @@ connect_outcome connect_without_size_limit(const connection_settings& with) {
 std::optional<client> connect_for_trees(const connection_settings& with) {
   auto connected = connect_without_size_limit(with);
   if (connected.client) return *std::move(connected.client);
-  complain_about_connecting(connected, with);
+  print_connect_error(connected, with);
   return std::nullopt;
 }
 
@@ -134,7 +134,7 @@ std::string permission_advice() {
   return fmt::format("use {} to authenticate as a user who has the permission", options);
 }
 
-int complain(const error& why, std::string_view advice) {
+int print_error(const error& why, std::string_view advice) {
   auto line = printable(why.message());
   if (why.code() == errc::no_auth) line += "; " + permission_advice();
   if (why.code() == errc::invalid_acl && std::getenv("ZKR_DEFAULT_ACL") != nullptr)
@@ -142,14 +142,14 @@ int complain(const error& why, std::string_view advice) {
   return exit_with(exit_status::failure, "{}{}{}", line, advice.empty() ? "" : "; ", advice);
 }
 
-int complain_about_connecting(const connect_outcome& failed, const connection_settings& with) {
-  return complain_about_connecting(failed.client.error(), with, failed.last_attempt);
+int print_connect_error(const connect_outcome& failed, const connection_settings& with) {
+  return print_connect_error(failed.client.error(), with, failed.last_attempt);
 }
 
-int complain_about_connecting(const error& why, const connection_settings& with, std::string_view last_attempt) {
+int print_connect_error(const error& why, const connection_settings& with, std::string_view last_attempt) {
   if (!with.servers_problem.empty()) return reject_servers(with, exit_status::failure);
   if (why.code() == errc::no_chroot && with.other.chroot != make_client_options(with).chroot)
-    return complain(why, "to create it with credentials, give its ACL with --acl or ZKR_DEFAULT_ACL");
+    return print_error(why, "to create it with credentials, give its ACL with --acl or ZKR_DEFAULT_ACL");
   switch (why.code()) {
     case errc::timed_out: {
       const auto last = last_attempt.empty() ? "" : fmt::format(" ({})", last_attempt);
@@ -163,7 +163,7 @@ int complain_about_connecting(const error& why, const connection_settings& with,
     case errc::invalid_argument:
       return exit_with(exit_status::failure, "cannot use {}: {}; check --servers or ZKR_SERVERS",
                        printable(with.servers), printable(why.message()));
-    default: return complain(why);
+    default: return print_error(why);
   }
 }
 

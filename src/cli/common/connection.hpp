@@ -66,7 +66,7 @@ struct connect_outcome {
                                              std::int32_t chroot_permissions = 0);
 
 /// Connects. If that fails, it prints the reason on standard error.
-[[nodiscard]] std::optional<client> connect_or_complain(const connection_settings& with);
+[[nodiscard]] std::optional<client> connect_or_print_error(const connection_settings& with);
 
 /// Connects a client that can write znodes of any size.
 [[nodiscard]] connect_outcome connect_without_size_limit(const connection_settings& with);
@@ -81,10 +81,10 @@ void note_identity_option(std::string option);
 
 /// Prints one line about a failure, followed by `advice` on what to do. After `no_auth`, it adds permission_advice(),
 /// which the error's own detail must therefore leave out. @return exit_status::failure.
-int complain(const error& why, std::string_view advice = {});
+int print_error(const error& why, std::string_view advice = {});
 /// The same for a failed connection attempt, with advice on what to check.
-int complain_about_connecting(const error& why, const connection_settings& with, std::string_view last_attempt = {});
-int complain_about_connecting(const connect_outcome& failed, const connection_settings& with);
+int print_connect_error(const error& why, const connection_settings& with, std::string_view last_attempt = {});
+int print_connect_error(const connect_outcome& failed, const connection_settings& with);
 
 /// Connects on a separate thread, so that the caller can keep handling signals.
 class background_connect {

@@ -76,7 +76,7 @@ int follow(const connection_settings& with, Begin begin, Show show, bool once = 
     if (polled[2].revents != 0) return exit_status::failure;
     if (auto end = connecting ? connecting->take() : std::nullopt) {
       connecting.reset();
-      if (!end->client) return complain_about_connecting(*end, with);
+      if (!end->client) return print_connect_error(*end, with);
       connected = *std::move(end->client);
       following.emplace(begin(connected, seen));
     }

@@ -33,7 +33,7 @@ void progress::end() {
 
 int progress::fail(const error& why) {
   end();
-  return complain(why);
+  return print_error(why);
 }
 
 void progress::run() {

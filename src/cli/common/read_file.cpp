@@ -8,7 +8,7 @@
 namespace zkr::cli {
 namespace {
 
-std::optional<std::string> content_or_complaint(result<std::string> content) {
+std::optional<std::string> content_or_print_error(result<std::string> content) {
   if (content) return *std::move(content);
   print_message("{}", printable(content.error().detail()));
   return std::nullopt;
@@ -16,10 +16,10 @@ std::optional<std::string> content_or_complaint(result<std::string> content) {
 
 }  // namespace
 
-std::optional<std::string> read_file(const std::string& name) { return content_or_complaint(read_bytes(name)); }
+std::optional<std::string> read_file(const std::string& name) { return content_or_print_error(read_bytes(name)); }
 
 std::optional<std::string> read_text_file(const std::string& name, std::size_t max_bytes) {
-  return content_or_complaint(read_text(name, max_bytes));
+  return content_or_print_error(read_text(name, max_bytes));
 }
 
 }  // namespace zkr::cli

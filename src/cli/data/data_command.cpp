@@ -259,7 +259,7 @@ std::string name_of(const data_file& file) { return printable(file.path.substr(f
 int check(const folder_request& asked) {
   const looked_at at(asked);
   const auto report = inspect(at.folder(), at.probe());
-  if (!report) return complain(report.error());
+  if (!report) return print_error(report.error());
   text_table table({"file", ">first zxid", ">last zxid", ">records", ">sessions", ">nodes", ">bytes", "state"});
   for (const file_report& one : report->snapshots) {
     const bool read = one.state == file_report::condition::sound;
@@ -298,8 +298,8 @@ int check(const folder_request& asked) {
 int dump(const folder_request& asked) {
   const looked_at at(asked);
   database state;
-  const auto start = foresee(at.folder(), state, {.may_be_written = at.probe()});
-  if (!start) return complain(start.error());
+  const auto start = preview_recovery(at.folder(), state, {.may_be_written = at.probe()});
+  if (!start) return print_error(start.error());
   looked_at::print_notes(*start);
   if (const int status = require_complete(at.is_complete(*start), asked); status != exit_status::ok) return status;
   output out(asked.json_text);
@@ -340,7 +340,7 @@ int log(const folder_request& asked) {
       },
       at.probe());
   int status = out.flush();
-  if (!logs) return complain(logs.error());
+  if (!logs) return print_error(logs.error());
   // A running server may have written a snapshot after the last transaction was read.
   if (previous && *previous < asked.to && end_of_gap(at.folder(), *previous, std::nullopt) &&
       (previous == asked.from - 1 || !at.probe()())) {

@@ -38,15 +38,15 @@ exported_node exported(const backend::database& of, const backend::node& which) 
 int export_folder(const folder_request& asked) {
   const looked_at at(asked);
   backend::database state;
-  const auto start = backend::foresee(at.folder(), state, {.may_be_written = at.probe()});
-  if (!start) return complain(start.error());
+  const auto start = backend::preview_recovery(at.folder(), state, {.may_be_written = at.probe()});
+  if (!start) return print_error(start.error());
   if (start->fresh) {
-    return complain(error(errc::io_error, "export", at.folder().snapshots(),
-                          "the directory contains no snapshot and no transaction log"));
+    return print_error(error(errc::io_error, "export", at.folder().snapshots(),
+                             "the directory contains no snapshot and no transaction log"));
   }
   looked_at::print_notes(*start);
   if (const int status = require_complete(at.is_complete(*start), asked); status != exit_status::ok) return status;
-  if (state.nodes().find(asked.path) == nullptr) return complain(error(errc::no_node, "export", asked.path));
+  if (state.nodes().find(asked.path) == nullptr) return print_error(error(errc::no_node, "export", asked.path));
 
   std::vector<const backend::node*> nodes;
   backend::walk(state.nodes(), [&](const backend::node& one) {

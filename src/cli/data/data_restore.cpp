@@ -49,7 +49,7 @@ std::optional<std::int64_t> find_moment(const backend::data_folder& in, std::int
   const auto logs =
       backend::visit_log(in, [&search](const backend::transaction& what) { search.look_at(what.header); });
   if (!logs) {
-    complain(logs.error());
+    print_error(logs.error());
     return std::nullopt;
   }
   if (!search.found) {
@@ -83,7 +83,7 @@ result<backend::recovered> load_requested(const backend::data_folder& in, std::i
                                           const folder_request& asked, backend::database& into) {
   auto exact = backend::load_moment(in, zxid, into);
   if (exact || !asked.allow_incomplete) return exact;
-  auto last = backend::foresee(in, into);
+  auto last = backend::preview_recovery(in, into);
   if (last && last->incomplete_until && into.last_zxid() == zxid) return last;
   return exact;
 }
@@ -136,7 +136,7 @@ result<void> stage_and_publish(backend::file_system& files, const backend::datab
 /// snapshot is complete, version-2 is a regular file, on which no server can start. That file also excludes other restores.
 int write_restored(const backend::database& state, const std::string& output) {
   const auto files = backend::make_posix_file_system();
-  if (const auto made = files->make_directory(output); !made) return complain(made.error());
+  if (const auto made = files->make_directory(output); !made) return print_error(made.error());
   const std::string placeholder = backend::data_folder::at(*files, output, "").snapshots();
   if (!detail::descriptor(::open(placeholder.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666))) {
     if (errno == EEXIST) return refuse_output_in_use(output);
@@ -148,7 +148,7 @@ int write_restored(const backend::database& state, const std::string& output) {
   if (done) done = stage_and_publish(*files, state, staging, placeholder);
   if (done) done = files->sync_directory(output);
   // After a failure the placeholder stays, for the same reason as after a kill.
-  if (!done) return complain(done.error());
+  if (!done) return print_error(done.error());
   std::error_code ignored;
   std::filesystem::remove_all(staging, ignored);
   return exit_status::ok;
@@ -173,14 +173,14 @@ int restore_folder(const folder_request& asked) {
   if (!zxid) return exit_status::failure;
   backend::database state;
   const auto loaded = load_requested(at.folder(), *zxid, asked, state);
-  if (!loaded) return complain(loaded.error());
+  if (!loaded) return print_error(loaded.error());
   if (const auto warning = loaded->warning(); !warning.empty()) {
     for (const auto& note : loaded->notes) print_message("data: warning: {}", printable(note));
     print_message("data: warning: {}", warning);
   }
   if (const int status = require_complete(loaded->warning().empty(), asked); status != exit_status::ok) return status;
   const auto raised = zxid_after_restore(at.folder(), loaded->incomplete_until.value_or(*zxid));
-  if (!raised) return complain(raised.error());
+  if (!raised) return print_error(raised.error());
   // The sessions stay, because their clients may still have leases.
   state.restore_zxid(*raised);
   if (const int status = write_restored(state, asked.output); status != exit_status::ok) return status;

@@ -52,7 +52,7 @@ class activity_follower {
   /// Returns the query in flight, or null.
   [[nodiscard]] four_letter_query* asking() { return asking_ ? &*asking_ : nullptr; }
   /// Processes the replies if they have arrived. @return whether they have.
-  bool take_in();
+  bool process_replies();
 
   [[nodiscard]] const known_server& server() const noexcept { return server_; }
   [[nodiscard]] const server_activity& last() const noexcept { return last_; }
@@ -168,7 +168,7 @@ void activity_follower::look_up_again() {
   lookup_.reset();
 }
 
-bool activity_follower::take_in() {
+bool activity_follower::process_replies() {
   if (!asking_ || !asking_->done()) return false;
   const auto& replies = asking_->replies();
   server_activity next;
@@ -278,7 +278,7 @@ class top {
       bool all = true;
       for (auto& one : followers_) {
         if (one.asking() != nullptr) one.asking()->resume();
-        one.take_in();
+        one.process_replies();
         all = all && one.asking() == nullptr;
       }
       if (all && !shown_ && !show()) return exit_status::failure;

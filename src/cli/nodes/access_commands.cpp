@@ -173,10 +173,10 @@ class tree_acl_setter {
       print_message("acl: {} more problems are not shown", problems_ - max_problems_printed);
     }
     if (code_of(checked) == errc::invalid_acl && set_ == 0) {
-      return complain(checked.error(), "check each scheme and ID, and note that the scheme auth needs credentials");
+      return print_error(checked.error(), "check each scheme and ID, and note that the scheme auth needs credentials");
     }
     if (!checked) {
-      return complain(
+      return print_error(
           checked.error(),
           fmt::format("stopped after setting the ACL of {} of {} znodes; run the command again", set_, found_));
     }
@@ -210,7 +210,7 @@ bool names_a_chroot(std::string_view servers) {
 /// Implements `zkr acl set --recursive`: sets the ACL of every znode that exists at or below `path`.
 /// @return exit_status::ok only if all of them have the ACL. Otherwise standard error says which do not.
 int set_tree_acl(const connection_settings& settings, const std::string& path, const acl_list& acl) {
-  const auto with = connect_or_complain(settings);
+  const auto with = connect_or_print_error(settings);
   if (!with) return exit_status::failure;
   // The ACL of /zookeeper/config decides who may reconfigure the ensemble, so it must not change as a side effect.
   const bool skips_server_znodes = path == "/" && !names_a_chroot(settings.servers);
@@ -235,10 +235,10 @@ with status 1. The change is not atomic, and znodes that are created in the mean
 For the path /, the command skips /zookeeper.)";
 
 int print_acl(const connection_settings& settings, const std::string& path) {
-  auto with = connect_or_complain(settings);
+  auto with = connect_or_print_error(settings);
   if (!with) return exit_status::failure;
   const auto list = with->get_acl(path);
-  if (!list) return complain(list.error());
+  if (!list) return print_error(list.error());
   std::string lines;
   for (const acl_entry& one : list->acl) lines += printable(acl_text(one)) + "\n";
   return print_raw(lines);
@@ -265,17 +265,17 @@ int change_acl(const connection_settings& settings, const acl_arguments& given) 
                      "mean to replace the ACL of every znode");
   }
   if (given.recursive) return set_tree_acl(settings, given.path, list);
-  auto with = connect_or_complain(settings);
+  auto with = connect_or_print_error(settings);
   if (!with) return exit_status::failure;
   const auto changed = with->set_acl(given.path, std::move(list), given.version);
-  return changed ? exit_status::ok : complain(changed.error());
+  return changed ? exit_status::ok : print_error(changed.error());
 }
 
 int print_identities(const connection_settings& settings) {
-  auto with = connect_or_complain(settings);
+  auto with = connect_or_print_error(settings);
   if (!with) return exit_status::failure;
   const auto all = with->who_am_i();
-  if (!all) return complain(all.error());
+  if (!all) return print_error(all.error());
   std::string lines;
   for (const identity& one : *all) lines += printable(one.scheme + ":" + one.name) + "\n";
   return print_raw(lines);

@@ -66,13 +66,13 @@ class config_printer {
   [[nodiscard]] int print(const config_view& now) {
     const auto problem = now.problem ? now.problem->code() : errc::ok;
     const bool is_new = problem != std::exchange(problem_, problem);
-    if (is_new && problem == errc::closed) return complain(*now.problem);
+    if (is_new && problem == errc::closed) return print_error(*now.problem);
     if (is_new && problem == errc::no_node) {
       print_message("config: there is no configuration at {}; waiting for one", printable(now.problem->path()));
     }
-    if (problem == errc::no_auth) return complain(*now.problem);
+    if (problem == errc::no_auth) return print_error(*now.problem);
     if (is_new && problem == errc::data_inconsistency) {
-      if (shown_ == 0 && now.problem->detail() == recipes::not_a_config_store) return complain(*now.problem);
+      if (shown_ == 0 && now.problem->detail() == recipes::not_a_config_store) return print_error(*now.problem);
       print_message("{}; waiting for an intact configuration", printable(now.problem->message()));
     }
     const bool old = now.state != freshness::fresh && now.from == config_view::source::servers;
@@ -170,16 +170,16 @@ result<config_content> read_generation(config_store& store, const std::string& p
 int get(config_store& store, const arguments& given, const call_options& wait) {
   auto generation = given.generation;
   const auto content = read_generation(store, given.path, generation, wait);
-  if (!content) return complain(content.error());
+  if (!content) return print_error(content.error());
   if (!given.key.empty()) {
     const auto found = content->find(given.key);
     if (found != content->end()) return print_raw(found->second);
-    return complain(
+    return print_error(
         error(errc::no_node, "config", given.path, fmt::format("the configuration has no key '{}'", given.key)));
   }
   if (!given.json) return print_raw(format_config(*content));
   const auto document = config_json(generation, *content);
-  if (!document) return complain(error(errc::invalid_argument, "config", given.path, document.error().detail()));
+  if (!document) return print_error(error(errc::invalid_argument, "config", given.path, document.error().detail()));
   return print_json(*document);
 }
 
@@ -197,18 +197,18 @@ int print_history(const std::vector<config_generation>& all, const arguments& gi
 }
 
 int history(const connection_settings& with, const arguments& given) {
-  auto connected = connect_or_complain(with);
+  auto connected = connect_or_print_error(with);
   if (!connected) return exit_status::failure;
   const auto kept = read_config_history(*connected, given.path, wait_of(with));
-  if (!kept) return complain(kept.error());
+  if (!kept) return print_error(kept.error());
   if (kept->generations.empty() && !kept->damage && !given.json)
     print_message("config: no configuration has been published at {}; check the path", printable(given.path));
   const int status = print_history(kept->generations, given);
-  return kept->damage ? complain(*kept->damage) : status;
+  return kept->damage ? print_error(*kept->damage) : status;
 }
 
 int report(const result<config_published>& how, const arguments& given) {
-  if (!how) return complain(how.error());
+  if (!how) return print_error(how.error());
   return report_unprinted_change(print_changes(how->generation, how->changes, given.form(config_form::keys)),
                                  fmt::format("generation {} of {} is the current one", how->generation, given.path));
 }

@@ -20,7 +20,7 @@ enum class form { plain, json_text };
 
 int list(client& with, const connection_settings& /*settings*/, const std::string& path, form how) {
   auto children = with.children(path);
-  if (!children) return complain(children.error());
+  if (!children) return print_error(children.error());
   std::sort(children->names.begin(), children->names.end());
   if (how == form::json_text) return print_json(children->names);
   std::string lines;
@@ -30,7 +30,7 @@ int list(client& with, const connection_settings& /*settings*/, const std::strin
 
 int get(client& with, const connection_settings& /*settings*/, const std::string& path, form how) {
   const auto node = with.get(path);
-  if (!node) return complain(node.error());
+  if (!node) return print_error(node.error());
   if (how == form::plain) return print_raw(node->data);
   json object{{"path", path}};
   put_data(object, node->data);
@@ -40,7 +40,7 @@ int get(client& with, const connection_settings& /*settings*/, const std::string
 
 int stat(client& with, const connection_settings& /*settings*/, const std::string& path, form how) {
   const auto found = with.exists(path);
-  if (!found) return complain(found.error());
+  if (!found) return print_error(found.error());
   return how == form::json_text ? print_json({{"path", path}, {"stat", stat_json(*found)}})
                                 : print_raw(stat_lines(*found));
 }
@@ -49,11 +49,11 @@ std::ptrdiff_t depth_of(std::string_view path) { return path == "/" ? 0 : std::c
 
 int tree(client& with, const connection_settings& settings, const std::string& path, form how) {
   const auto entries = list_tree(with, settings.timeout, path);
-  if (!entries) return complain(entries.error());
+  if (!entries) return print_error(entries.error());
   if (how == form::json_text) {
     json nodes = json::array();
     for (const auto& entry : *entries) nodes.push_back(listed_json(entry));
-    return complain_of_unreadable(*entries, print_json(nodes));
+    return print_unreadable(*entries, print_json(nodes));
   }
   std::string lines;
   for (const auto& entry : *entries) {
@@ -66,7 +66,7 @@ int tree(client& with, const connection_settings& settings, const std::string& p
     }
     lines += '\n';
   }
-  return complain_of_unreadable(*entries, print_raw(lines));
+  return print_unreadable(*entries, print_raw(lines));
 }
 
 using action = int (*)(client&, const connection_settings&, const std::string&, form);
@@ -86,7 +86,7 @@ CLI::Option* add(CLI::App& app, command_line& line, const char* name, const char
     if (path->count() == 0 && ::isatty(STDOUT_FILENO) == 0)
       return exit_with(exit_status::usage, "{}: PATH is required unless the output is a terminal; give / for the root",
                        name);
-    auto with = connect_or_complain(line.with);
+    auto with = connect_or_print_error(line.with);
     if (!with) return exit_status::failure;
     return what(*with, line.with, given->path, given->json ? form::json_text : form::plain);
   });

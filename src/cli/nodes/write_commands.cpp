@@ -86,9 +86,9 @@ int create(client& with, const connection_settings& settings, const create_argum
                         : with.create(given.path, std::move(data), std::move(options));
   if (!made && made.error().code() == errc::no_node && !given.parents) {
     const auto missing = fmt::format("the parent znode {} does not exist", parent_of_new_znode(given));
-    return complain(error(errc::no_node, "create", given.path, missing), "use --parents to create it too");
+    return print_error(error(errc::no_node, "create", given.path, missing), "use --parents to create it too");
   }
-  if (!made) return complain(made.error());
+  if (!made) return print_error(made.error());
   return print_after_change(made->path + "\n", made->path + " was created");
 }
 
@@ -114,7 +114,7 @@ void add_create(CLI::App& app, command_line& line) {
     if (const auto problem = check(*given); !problem.empty()) return exit_with(exit_status::usage, "{}", problem);
     auto data = read_data(given->data);
     if (!data) return exit_status::failure;
-    auto with = connect_or_complain(line.with);
+    auto with = connect_or_print_error(line.with);
     return with ? create(*with, line.with, *given, std::move(*data)) : exit_status::failure;
   });
 }
@@ -123,7 +123,7 @@ void add_create(CLI::App& app, command_line& line) {
 /// `any_version`, it is set to the version that was checked.
 int reject_empty_pipe(client& with, const std::string& path, std::int32_t& version) {
   const auto stat = with.exists(path);
-  if (!stat) return complain(stat.error());
+  if (!stat) return print_error(stat.error());
   if (version == any_version) version = stat->version;
   if (stat->data_length == 0) return exit_status::ok;
   return exit_with(exit_status::failure,
@@ -155,16 +155,16 @@ void add_set_data(CLI::App& app, command_line& line) {
       }
       auto data = read_data(given->data);
       if (!data) return exit_status::failure;
-      auto with = connect_or_complain(line.with);
+      auto with = connect_or_print_error(line.with);
       if (!with) return exit_status::failure;
-      if (const auto checked = check_overwrite(*with, given->path); !checked) return complain(checked.error());
+      if (const auto checked = check_overwrite(*with, given->path); !checked) return print_error(checked.error());
       if (data->empty() && is_piped(given->data.file)) {
         if (const int status = reject_empty_pipe(*with, given->path, given->version); status != exit_status::ok)
           return status;
       }
       const auto stat = with->set(given->path, std::move(*data), given->version);
       return stat ? print_after_change(fmt::format("{}\n", stat->version), given->path + " was written")
-                  : complain(stat.error());
+                  : print_error(stat.error());
     };
   });
 }
@@ -199,7 +199,7 @@ std::string check(const removal_arguments& given) {
 
 /// Returns the paths that can be deleted without asking an owner, and passes the error of each other one to `reject`.
 template <typename Reject>
-std::vector<std::string> paths_not_in_use(reliance_check& users, client& with, const std::vector<std::string>& paths,
+std::vector<std::string> paths_not_in_use(in_use_check& users, client& with, const std::vector<std::string>& paths,
                                           const Reject& reject) {
   std::vector<std::string> unused;
   request_window window;
@@ -227,9 +227,9 @@ int remove(const connection_settings& settings, client& with, removal_arguments 
     if (given.force && code_of(removed) == errc::no_node) return;
     const bool has_children = code_of(removed) == errc::not_empty;
     if (!removed)
-      status = complain(removed.error(), has_children ? "use --recursive to delete its descendants too" : "");
+      status = print_error(removed.error(), has_children ? "use --recursive to delete its descendants too" : "");
   };
-  reliance_check users(with, &settings);
+  in_use_check users(with, &settings);
   if (!given.recursive) given.paths = paths_not_in_use(users, with, given.paths, take);
   tree_removal trees(settings, with);
   for (const std::string& path : given.paths) {
@@ -241,8 +241,8 @@ int remove(const connection_settings& settings, client& with, removal_arguments 
       // A part of a recipe is deleted with the whole recipe, whose path comes later.
       if (code_of(removed) == errc::invalid_state && std::ranges::any_of(given.paths, contains_path)) continue;
       if (!removed) {
-        status = complain(removed.error(),
-                          done.empty() ? "" : fmt::format("{}, and left the rest of {}", done, printable(path)));
+        status = print_error(removed.error(),
+                             done.empty() ? "" : fmt::format("{}, and left the rest of {}", done, printable(path)));
       } else if (!done.empty() && ::isatty(STDERR_FILENO) != 0) {
         print_message("{}: {}", printable(path), done);
       }
@@ -271,7 +271,7 @@ void add_rm(CLI::App& app, command_line& line) {
   command->footer(rm_footer);
   line.on(command, [&line, given] {
     if (const auto problem = check(*given); !problem.empty()) return exit_with(exit_status::usage, "{}", problem);
-    auto with = connect_or_complain(line.with);
+    auto with = connect_or_print_error(line.with);
     return with ? remove(line.with, *with, *given) : exit_status::failure;
   });
 }

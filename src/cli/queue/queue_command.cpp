@@ -103,9 +103,9 @@ std::optional<std::vector<std::string>> tasks_to_put(const queue_arguments& give
 int create_queue(client& with, const work_queue_options& queue) {
   const recipes::tasks::layout at(queue.path);
   if (with.exists(at.tasks)) return exit_status::ok;
-  if (const auto made = ensure_path(with, queue.path, {.acl = queue.acl}); !made) return complain(made.error());
+  if (const auto made = ensure_path(with, queue.path, {.acl = queue.acl}); !made) return print_error(made.error());
   const auto made = with.commit(at.creation(queue.capacity, queue.acl));
-  return made || made.error().code() == errc::node_exists ? exit_status::ok : complain(made.error());
+  return made || made.error().code() == errc::node_exists ? exit_status::ok : print_error(made.error());
 }
 
 int put_tasks(const connection_settings& with, const queue_arguments& given) {
@@ -122,7 +122,7 @@ int put_tasks(const connection_settings& with, const queue_arguments& given) {
   const auto count = static_cast<std::int64_t>(data->size());
   const auto first = work_queue(*client, options).put_many(*std::move(data), queue_wait(with));
   if (!first) {
-    const int status = complain(first.error());
+    const int status = print_error(first.error());
     return first.error().code() == errc::overloaded ? queue_is_full : status;
   }
   std::string ids;
@@ -132,19 +132,19 @@ int put_tasks(const connection_settings& with, const queue_arguments& given) {
 }
 
 int show_queue(const connection_settings& with, const queue_arguments& given) {
-  auto client = connect_or_complain(with);
+  auto client = connect_or_print_error(with);
   if (!client) return exit_status::failure;
   const work_queue queue(*client, given.work.queue);
   const auto status = read_queue_status(*client, given.work.queue.path);
-  if (!status) return complain(status.error());
+  if (!status) return print_error(status.error());
   const auto& now = status->counts;
-  if (!now) return complain(now.error());
+  if (!now) return print_error(now.error());
   for (const auto& one : judge_queue(given.work.queue.path, *status, wall_clock_ms())) {
     if (one.level == recipe_level::problem)
       print_message("warning: {}: {}; see zkr doctor", printable(one.about), printable(one.what));
   }
   const auto dead = given.dead ? queue.dead_letters(SIZE_MAX, queue_wait(with)) : std::vector<dead_letter>();
-  if (!dead) return complain(dead.error());
+  if (!dead) return print_error(dead.error());
   nlohmann::ordered_json all{
       {"ready", now->ready},         {"running", now->running}, {"delayed", now->delayed},
       {"dead", now->dead},           {"stored", now->stored},   {"capacity", now->capacity},
@@ -177,7 +177,7 @@ int remove_dead_letters(const connection_settings& with, const queue_arguments& 
   auto ids = given.ids;
   if (given.all) {
     const auto dead = work_queue(*client, options).dead_letters(SIZE_MAX, queue_wait(with));
-    if (!dead) return complain(dead.error());
+    if (!dead) return print_error(dead.error());
     for (const auto& one : *dead) ids.push_back(one.id);
   }
   std::size_t count = 0;
@@ -189,7 +189,7 @@ int remove_dead_letters(const connection_settings& with, const queue_arguments& 
     const bool is_gone = !done && done.error().code() == errc::no_node;
     if (done) count += *done;
     if (done || (is_gone && given.all)) continue;
-    status = complain(done.error());
+    status = print_error(done.error());
     if (!is_gone) break;
   }
   const auto done = fmt::format("{} {} dead letter{}", retries ? "retried" : "discarded", count, count == 1 ? "" : "s");

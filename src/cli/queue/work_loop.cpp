@@ -54,7 +54,7 @@ class work_loop final : public command_loop {
     bool tries_first = false;
     if (settings_.until_empty) {  // a mistyped path would look like a queue whose work is done
       const auto found = work_queue(client_, settings_.queue).status(request_wait());
-      if (!found) return complain(found.error());
+      if (!found) return print_error(found.error());
       tries_first = found->ready == 0;
     }
     auto options = settings_.queue;
@@ -125,7 +125,7 @@ class work_loop final : public command_loop {
       release();
       return take_next();
     }
-    if (const auto input = set_command_input(task.data()); !input) return fail(complain(input.error()));
+    if (const auto input = set_command_input(task.data()); !input) return fail(print_error(input.error()));
     if (const auto limit = settings_.queue.task_time_limit) attempt_->limit = deadline_after(boot_clock::now(), *limit);
     start(*command_, {.environment = {{"ZKR_FENCING_TOKEN", fmt::to_string(task.fencing_token())},
                                       {"ZKR_PATH", settings_.queue.path},
@@ -232,7 +232,7 @@ class work_loop final : public command_loop {
 
   [[nodiscard]] int report_not_acquired(const error& why) const {
     if (why.code() == errc::cancelled) return exit_status::ok;
-    if (why.code() != errc::timed_out) return complain(why);
+    if (why.code() != errc::timed_out) return print_error(why);
     return exit_with(exit_status::not_elected, "timed out after {} waiting for a task of {}",
                      format_duration(connection_.timeout.value_or(0s)), printable(settings_.queue.path));
   }

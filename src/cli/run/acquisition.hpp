@@ -36,7 +36,7 @@ struct acquisition {
   std::string_view waiting;        ///< For the message "ID <waiting> PATH".
   std::string_view holding;        ///< For "ID <holding>, fencing token N" and "ID no longer <holding>".
   holder_place place = holder_place::queue;
-  bool checks_left_paths = true;  ///< See check_for_left_paths().
+  bool checks_leftover_paths = true;  ///< See check_for_leftover_paths().
   blockers blocked_by = {};
   /// The holders beside which the call can hold. If it runs under one of them, a later writer could block it for ever. It
   /// therefore uses `start_nested`, which fails with `cancelled` instead of waiting.

@@ -6,7 +6,7 @@
 #include <cstdio>
 #include <nlohmann/json.hpp>
 
-#include "cli/common/surroundings.hpp"
+#include "cli/common/output.hpp"
 #include "cli/common/text.hpp"
 #include "core/platform/system_calls.hpp"
 

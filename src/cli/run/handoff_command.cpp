@@ -74,16 +74,16 @@ int hand_off(const connection_settings& with, const handoff_arguments& given) {
   auto connected =
       connect_as_holder(with, make_client_options(with), {.timeout = with.timeout.value_or(default_timeout)}, -1);
   auto& client = connected.client;
-  if (!client) return complain_about_connecting(connected, with);
+  if (!client) return print_connect_error(connected, with);
   const auto claimed = client->exists(given.path);
   if (claimed && claimed->ephemeral_owner != 0) {
     return exit_with(exit_status::failure,
                      "{} is the znode of a claim election, which has no queue to choose a successor from",
                      printable(given.path));
   }
-  auto patterns = others_than(recipes::latch_marker);
+  auto patterns = others_than(recipes::latch_pattern);
   const auto children = client->children(given.path);
-  if (!children && children.error().code() != errc::no_node) return complain(children.error());
+  if (!children && children.error().code() != errc::no_node) return print_error(children.error());
   if (children) patterns = with_own_patterns(std::move(patterns), children->names);
   auto acl = given.acl;
   const acl_use use{.directory = given.path, .needed = perms::read | perms::write};  // The successor writes its answer.
@@ -96,8 +96,8 @@ int hand_off(const connection_settings& with, const handoff_arguments& given) {
   if (!leader) {
     await_request_removal(*client, session, given.path);
     const bool may_go_on = leader.error().outcome() == zkr::outcome::unknown;
-    return complain(leader.error(),
-                    may_go_on ? "the leader may already be resigning; `zkr elect --observe` shows when it has" : "");
+    return print_error(leader.error(),
+                       may_go_on ? "the leader may already be resigning; `zkr elect --observe` shows when it has" : "");
   }
   return print_after_change(fmt::format("{} leads, fencing token {}\n", printable(leader->id), leader->fencing_token),
                             leader->id + " has become the leader");

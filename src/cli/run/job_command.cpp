@@ -25,16 +25,16 @@ void add_job_command(CLI::App& app, command_line& line) {
     add_path(*command, options->path)->description("Path of the job's lock, as given to zkr lock or zkr cron");
     line.on(command, [&line, options, request, effect] {
       line.with.other.observer = std::make_shared<warning_printer>();
-      auto with = connect_or_complain(line.with);
+      auto with = connect_or_print_error(line.with);
       if (!with) return exit_status::failure;
       set_default_id(options->id);
       const auto stored = (scheduled_job(*with, *options).*request)(operation_wait(*with));
       if (!stored && stored.error().code() == errc::no_node) {
         const auto found = read_lock_status(*with, options->path, operation_wait(*with));
         if (found && found->recipe == "leader_election")
-          return complain(stored.error(), "to pause the failover of an election, use zkr pause and zkr resume");
+          return print_error(stored.error(), "to pause the failover of an election, use zkr pause and zkr resume");
       }
-      if (!stored) return complain(stored.error());
+      if (!stored) return print_error(stored.error());
       // cron would mail this line, and the request is stored whether or not it can be printed.
       if (::isatty(STDOUT_FILENO) != 0) (void)print_raw(fmt::format("{} {}\n", options->path, effect));
       return exit_status::ok;

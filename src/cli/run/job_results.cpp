@@ -13,7 +13,7 @@ std::optional<job_outcome> record_run(const holder_settings& settings, const run
   if (!end.counts) run.give_back_attempt();
   const auto recorded = run.finish(end.status, {.timeout = std::chrono::seconds(10)});
   if (!recorded.has_value()) {
-    complain(recorded.error());
+    print_error(recorded.error());
     print_message("this run could not be recorded, so another host may repeat it");
     return std::nullopt;
   }

@@ -238,7 +238,7 @@ bool register_loop::release() {
   watching_ = {};
   if (registered_.status().presence != presence::ended) {
     const auto removed = registered_.remove({.timeout = release_timeout});
-    if (!removed) complain(removed.error(), resource() + " ends with the session at the latest");
+    if (!removed) print_error(removed.error(), resource() + " ends with the session at the latest");
   }
   withdraw();
   return true;
@@ -247,11 +247,11 @@ bool register_loop::release() {
 int register_loop::report_not_acquired(const error& why) const {
   switch (why.code()) {
     case errc::cancelled: return exit_status::not_elected;
-    case errc::node_exists: complain(why); return exit_status::not_elected;
+    case errc::node_exists: print_error(why); return exit_status::not_elected;
     case errc::timed_out:
       return exit_with(exit_status::not_elected, "timed out after {} waiting to register at {}",
                        format_duration(connection_.timeout.value_or(0s)), printable(settings_.path));
-    default: return complain_about_connecting(why, connection_);
+    default: return print_connect_error(why, connection_);
   }
 }
 

@@ -84,7 +84,7 @@ int make_reservation(const client& with, const connection_settings& connection, 
   const auto token = alone ? await_reservation(mutex(with, exclusive_lock(given)), given, wait) : alone.error();
   if (token) return print_after_change(fmt::format("{}\n", *token), "the lock is reserved");
   if (token.error().outcome() == outcome::unknown)
-    return complain(token.error(), "the lock may be reserved; run zkr release, or repeat this command");
+    return print_error(token.error(), "the lock may be reserved; run zkr release, or repeat this command");
   return report_not_acquired(token.error(), given.resource(), given, connection);
 }
 
@@ -97,7 +97,7 @@ int end_reservation(const client& with, const connection_settings& connection, r
   if (released) return exit_status::ok;
   const auto& why = released.error();
   if (why.code() == errc::timed_out || why.code() == errc::cancelled)
-    return complain(why, "a step may still be running; see zkr who");
+    return print_error(why, "a step may still be running; see zkr who");
   return report_not_acquired(why, given.resource(), given, connection);
 }
 

@@ -17,11 +17,11 @@ class rival_search {
       : on_(std::move(on)), own_(own), wait_(std::move(wait)) {}
 
   result<void> run(holder_place place) {
-    auto markers = own_.patterns_beside(others_than(recipes::lease_marker));
-    if (!own_.own_pattern.empty()) markers.push_back(own_.own_pattern);
+    auto patterns = own_.patterns_beside(others_than(recipes::lease_pattern));
+    if (!own_.own_pattern.empty()) patterns.push_back(own_.own_pattern);
     for (const auto& child : children_of(own_.path)) {
-      const auto has = [&child](const std::string& marker) { return has_marker(child, marker); };
-      if (std::any_of(markers.begin(), markers.end(), has)) continue;
+      const auto has = [&child](const std::string& pattern) { return has_pattern(child, pattern); };
+      if (std::any_of(patterns.begin(), patterns.end(), has)) continue;
       if (const auto pattern = stranger_pattern(child); pattern && is_live(child, *pattern))
         reject(child, place == holder_place::queue ? stranger_advice(*pattern) : "give the semaphore another path");
     }

@@ -106,7 +106,7 @@ int init(const ensemble_request& asked) {
   const auto version = asked.installation.empty() ? result<std::string>(std::string())
                        : installation             ? installation->version()
                                                   : installation.error();
-  if (!version) return complain(version.error());
+  if (!version) return print_error(version.error());
   if (asked.tick_time && *asked.tick_time < 1ms) return usage("--tick-time must be at least 1ms", "ensemble");
   auto plan = asked.tick_time ? testing::plan_for_tick(std::chrono::floor<std::chrono::milliseconds>(*asked.tick_time))
                               : testing::ensemble_plan{.members = {}, .longest_session = 40s};
@@ -118,20 +118,20 @@ int init(const ensemble_request& asked) {
   std::error_code ignored;
   const auto certificates = (std::filesystem::current_path(ignored) / asked.folder / "tls").lexically_normal();
   if (asked.tls) {
-    if (const auto written = write_certificates(certificates); !written) return complain(written.error());
+    if (const auto written = write_certificates(certificates); !written) return print_error(written.error());
     plan.key_store = certificates / "server.pem";
     plan.trust_store = certificates / "ca.pem";
   }
   if (const auto written = testing::write_ensemble(asked.folder, plan); !written) {
     if (asked.tls) std::filesystem::remove_all(certificates, ignored);
-    return complain(written.error());
+    return print_error(written.error());
   }
   std::string text;
   if (!version->empty()) {
     const auto members = testing::open_ensemble(asked.folder);
-    if (!members) return complain(members.error());
+    if (!members) return print_error(members.error());
     for (const auto& one : *members) {
-      if (const auto kept = member_releases::remember(one, *installation); !kept) return complain(kept.error());
+      if (const auto kept = member_releases::remember(one, *installation); !kept) return print_error(kept.error());
     }
     text = fmt::format("version: {}\n", *version);
   }
@@ -160,7 +160,7 @@ int init(const ensemble_request& asked) {
 std::optional<std::vector<ensemble_member>> members_of(const ensemble_request& asked) {
   auto members = testing::open_ensemble(asked.folder);
   if (members) return *std::move(members);
-  complain(members.error());
+  print_error(members.error());
   return std::nullopt;
 }
 
@@ -208,7 +208,7 @@ int stop(const ensemble_request& asked) {
   int status = exit_status::ok;
   for (const auto& one : *members) {
     if (const auto stopped = is_meant(asked, one) ? one.stop(10s) : result<void>(); !stopped)
-      status = complain(stopped.error());
+      status = print_error(stopped.error());
   }
   return status;
 }

@@ -56,8 +56,8 @@ std::optional<tls_options> tls_for_member(const testing::member_config& config, 
 
 /// Connects to a port, and sends nothing.
 bool accepts_connections(const std::string& host, std::uint16_t port) {
-  constexpr int patience_ms = 2000;
-  const auto until = deadline_after(boot_clock::now(), std::chrono::milliseconds(patience_ms));
+  constexpr int timeout_ms = 2000;
+  const auto until = deadline_after(boot_clock::now(), std::chrono::milliseconds(timeout_ms));
   for (const std::string& address : testing::host_lookup(host).get(until).addresses) {
     addrinfo hints{};
     hints.ai_socktype = SOCK_STREAM;
@@ -68,7 +68,7 @@ bool accepts_connections(const std::string& host, std::uint16_t port) {
     const detail::descriptor link(::socket(where->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     if (!link || (::connect(link.get(), where->ai_addr, where->ai_addrlen) != 0 && errno != EINPROGRESS)) continue;
     pollfd polled{link.get(), POLLOUT, 0};
-    if (::poll(&polled, 1, patience_ms) == 1 && polled.revents == POLLOUT) return true;
+    if (::poll(&polled, 1, timeout_ms) == 1 && polled.revents == POLLOUT) return true;
   }
   return false;
 }
@@ -149,7 +149,7 @@ class starter {
     }
     for (const auto* one : meant_) {
       if (!member_runs(*one)) continue;
-      if (const auto same = releases_.check(*one, members_); !same) return complain(same.error());
+      if (const auto same = releases_.check(*one, members_); !same) return print_error(same.error());
     }
     while (true) {
       const auto answers = query_.ask();
@@ -233,7 +233,7 @@ class starter {
   int try_to_start(const ensemble_member& one, const std::vector<member_status>& answers) {
     if (one.lost()) {
       const bool had_data = one.has_data();
-      if (const auto written = one.restore(); !written) return complain(written.error());
+      if (const auto written = one.restore(); !written) return print_error(written.error());
       print_message("ensemble: recreated the {} of member {}{}", had_data ? "configuration" : "missing directory",
                     one.number(),
                     had_data                      ? ""
@@ -244,12 +244,12 @@ class starter {
                                !leads_here() && !has_leader(remote_voters());
     const turn when = awaits_leader ? turn::later : turn_of(one, answers);
     if (when == turn::never) return exit_status::failure;
-    if (const auto usable = releases_.check(one, members_); !usable) return complain(usable.error());
-    if (const auto stopped = one.stop_stray(std::chrono::seconds(10)); !stopped) return complain(stopped.error());
+    if (const auto usable = releases_.check(one, members_); !usable) return print_error(usable.error());
+    if (const auto stopped = one.stop_stray(std::chrono::seconds(10)); !stopped) return print_error(stopped.error());
     if (when == turn::later) return exit_status::ok;
     auto started = one.needs_data_to_vote() ? one.set_initialize_file(is_new_) : result<void>();
     if (started) started = releases_.start(one, members_);
-    if (!started) return complain(started.error());
+    if (!started) return print_error(started.error());
     started_.insert(&one);
     return exit_status::ok;
   }

@@ -248,7 +248,7 @@ int apply_reconfig(operations& client, const server_lines& lines, std::uint64_t 
   for (int attempt = 1; attempt <= max_attempts; ++attempt) {
     const auto sent = send_reconfig(client, members, version);
     if (!sent && attempt == 1 && sent.error().outcome() != zkr::outcome::unknown) {
-      return complain(sent.error(), reconfig_advice(sent.error().code()));
+      return print_error(sent.error(), reconfig_advice(sent.error().code()));
     }
     auto now = read_ensemble_config(client);
     if (!now) now = read_ensemble_config(client);  // A change of the leader can interrupt the first read.
@@ -300,10 +300,10 @@ int reconfigure(connection_settings with, const reconfig_arguments& given) {
       return reject_reconfig(fmt::format("cannot add and remove server {}", id), exit_status::usage);
   }
   with.servers.erase(std::min(with.servers.find('/'), with.servers.size()));  // /zookeeper is outside any chroot.
-  auto client = connect_or_complain(with);
+  auto client = connect_or_print_error(with);
   if (!client) return exit_status::failure;
   const auto text = read_ensemble_config(*client);
-  if (!text) return complain(text.error());
+  if (!text) return print_error(text.error());
   const auto current = detail::read_published_config(*text);
   if (current.servers.empty()) return reject_reconfig("this is a standalone server, not part of an ensemble");
   if (given.add.empty() && given.remove.empty()) return print_raw(*text + "\n");

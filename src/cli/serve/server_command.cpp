@@ -140,7 +140,7 @@ int serve(const backend::configuration& from, const server_request& asked) {
 }
 
 // Logs the settings that the server ignores, once, before it starts.
-void tell_unneeded(const backend::configuration& from, const server_request& asked) {
+void log_ignored_settings(const backend::configuration& from, const server_request& asked) {
   backend::event_log log(detail::write_log_line, asked.log_from);
   for (const std::string& problem : from.ignored())
     log.write(log_level::warning, "setting_ignored", {{"error", problem}});
@@ -153,7 +153,7 @@ int run(const server_request& asked) {
   auto from = read_settings(asked);
   if (!from) return from.error().code() == errc::io_error ? exit_status::failure : usage(from.error().detail());
   if (asked.print) return print_raw(from->print());
-  tell_unneeded(*from, asked);
+  log_ignored_settings(*from, asked);
   return serve(*from, asked);
 }
 

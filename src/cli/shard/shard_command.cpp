@@ -71,11 +71,12 @@ class shard_loop final : public command_loop {
 
  private:
   int start_processes() override {
-    if (const auto made = files_.create(); !made) return complain(made.error(), "set TMPDIR to a writable directory");
+    if (const auto made = files_.create(); !made)
+      return print_error(made.error(), "set TMPDIR to a writable directory");
     auto started = supervisor_factory::start(options_.command, [this] { files_.remove(); });
     if (!started) {
       files_.remove();
-      return complain(started.error());
+      return print_error(started.error());
     }
     all_clear_ = factory_.emplace(*std::move(started)).all_clear();
     return exit_status::ok;
@@ -100,7 +101,7 @@ class shard_loop final : public command_loop {
     const auto now = boot_clock::now();
     if (now >= recreated_by_) give_up_group();
     if (const auto kept = jobs_.empty() ? result<void>() : files_.maintain(); !kept && !leaving_)
-      leave(complain(kept.error()));
+      leave(print_error(kept.error()));
     jobs_.remove_if([this](partition_job& job) { return advance(job); });
     if (!jobs_.empty()) return next_lease_poll();
     if (!leaving_) return recreated_by_;
@@ -115,7 +116,7 @@ class shard_loop final : public command_loop {
     // The settings allow no lease, so the library has left the group.
     if (problem.code() == errc::invalid_argument) {
       is_member_ = false;
-      if (!leaving_) leave(complain(problem));
+      if (!leaving_) leave(print_error(problem));
       return;
     }
     // on_unconfirmed() reports a lost checkpoint.
@@ -130,9 +131,9 @@ class shard_loop final : public command_loop {
       return log("joined {} as {}", printable(settings_.group.path), printable(settings_.group.id));
     }
     const auto code = end.error().code();
-    leave(complain(end.error(), code == errc::node_exists ? "give each process its own --id, or raise --id-wait"
-                                : code == errc::no_node   ? "give --count to create the group"
-                                                          : ""));
+    leave(print_error(end.error(), code == errc::node_exists ? "give each process its own --id, or raise --id-wait"
+                                   : code == errc::no_node   ? "give --count to create the group"
+                                                             : ""));
   }
 
   /// A running member never recreates its group. If the group is deleted, the tool exits, so that a service manager can
@@ -148,7 +149,7 @@ class shard_loop final : public command_loop {
   void give_up_group() {
     recreated_by_ = no_deadline;
     if (leaving_) return;
-    leave(complain(
+    leave(print_error(
         error(errc::no_node, "shard", settings_.group.path,
               "the partition group was deleted, or the servers have lost their data"),
         "a running member never creates the group again, even with --restart; a new zkr shard --count process does"));
@@ -160,7 +161,7 @@ class shard_loop final : public command_loop {
     if (leaving_ || job.lease.at_risk()) return;
     const auto file = files_.write(owned);
     auto runner = file ? factory_->new_supervisor() : file.error();
-    if (!runner) return leave(complain(runner.error()));
+    if (!runner) return leave(print_error(runner.error()));
     job.command = &commands_.emplace_back(*std::move(runner));
     start(*job.command, {.environment = {{"ZKR_PARTITION", fmt::to_string(owned.number())},
                                          {"ZKR_FENCING_TOKEN", fmt::to_string(owned.fencing_token())},

@@ -10,7 +10,7 @@
 #include "cli/common/server_clock.hpp"
 #include "cli/common/text.hpp"
 #include "core/subtree.hpp"
-#include "recipes/common/queue/reservation_name.hpp"
+#include "recipes/common/contenders/reservation_name.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
@@ -31,7 +31,7 @@ std::vector<std::string> enclosing_holders() {
   return all;
 }
 
-reliance_check::reliance_check(operations on, const connection_settings* clock) : on_(std::move(on)) {
+in_use_check::in_use_check(operations on, const connection_settings* clock) : on_(std::move(on)) {
   facts_.get = [this](const std::string& path) { return get(path); };
   facts_.children = [this](const std::string& path, auto filter) -> const auto& { return children(path, filter); };
   facts_.now_ms = [this, clock] {
@@ -40,10 +40,10 @@ reliance_check::reliance_check(operations on, const connection_settings* clock) 
   };
 }
 
-result<void> reliance_check::check(znode_action action, std::string_view path, const stat_t& stat,
-                                   std::string_view tree) {
-  const recipes::znode_question asked{action, facts_, path, stat, tree};
-  const auto answer = recipes::who_relies(asked);
+result<void> in_use_check::check(znode_action action, std::string_view path, const stat_t& stat,
+                                 std::string_view tree) {
+  const recipes::use_query asked{action, facts_, path, stat, tree};
+  const auto answer = recipes::find_use(asked);
   if (!status_) {  // A later call has to read again.
     nodes_.clear();
     listings_.clear();
@@ -56,18 +56,18 @@ result<void> reliance_check::check(znode_action action, std::string_view path, c
                fmt::format("{} {}", path, answer->text));
 }
 
-std::int32_t reliance_check::expired_version(const std::string& path) const {
+std::int32_t in_use_check::expired_version(const std::string& path) const {
   const auto known = recipes::is_reservation(path) ? nodes_.find(path) : nodes_.end();
   if (known == nodes_.end()) return any_version;
   const auto& found = known->second;
   return found && found->stat.mzxid != 0 && found->stat.num_children == 0 ? found->stat.version : any_version;
 }
 
-void reliance_check::add_ephemeral(std::string_view path) {
+void in_use_check::add_ephemeral(std::string_view path) {
   ephemerals_[std::string(parent_path(path))].emplace_back(node_name(path));
 }
 
-const node* reliance_check::get(const std::string& path) {
+const node* in_use_check::get(const std::string& path) {
   const auto [known, is_new] = nodes_.try_emplace(path);
   if (is_new && status_) {
     auto found = on_.get(path);
@@ -80,7 +80,7 @@ const node* reliance_check::get(const std::string& path) {
   return known->second ? &*known->second : nullptr;
 }
 
-const std::vector<std::string>& reliance_check::children(const std::string& path, recipes::name_filter filter) {
+const std::vector<std::string>& in_use_check::children(const std::string& path, recipes::name_filter filter) {
   const auto [known, is_new] = listings_[path].try_emplace(filter);
   auto& names = known->second;
   if (!is_new) return names;
@@ -99,7 +99,7 @@ result<void> check_overwrite(operations on, const std::string& path) {
   const auto stat = on.exists(path);
   if (code_of(stat) == errc::no_node) return {};
   if (!stat && code_of(stat) != errc::no_auth) return stat.error();
-  return reliance_check(std::move(on)).check(znode_action::overwrite, path, stat.value_or(stat_t()));
+  return in_use_check(std::move(on)).check(znode_action::overwrite, path, stat.value_or(stat_t()));
 }
 
 }  // namespace zkr::cli

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "cli/common/connection.hpp"
-#include "recipes/common/queue/contender_names.hpp"
-#include "recipes/common/reliance.hpp"
+#include "recipes/common/contenders/contender_names.hpp"
+#include "recipes/common/znode_use.hpp"
 
 // Finds out from the recipes' layouts whether a process relies on a znode, and reads the znodes that this requires.
 namespace zkr::cli {
@@ -20,15 +20,15 @@ using recipes::znode_action;
 [[nodiscard]] std::vector<std::string> enclosing_holders();
 
 /// It reads each znode and each listing once, and changes nothing.
-class reliance_check {
+class in_use_check {
  public:
   /// @param clock  The servers whose clock decides whether a reservation has expired. If it is null, none counts as
   /// expired.
-  explicit reliance_check(operations on, const connection_settings* clock = nullptr);
-  reliance_check(const reliance_check&) = delete;
-  reliance_check& operator=(const reliance_check&) = delete;
+  explicit in_use_check(operations on, const connection_settings* clock = nullptr);
+  in_use_check(const in_use_check&) = delete;
+  in_use_check& operator=(const in_use_check&) = delete;
 
-  /// The parameters are those of a znode_question. A command may delete a whole recipe under whose holder it runs.
+  /// The parameters are those of a use_query. A command may delete a whole recipe under whose holder it runs.
   /// @par Errors  invalid_state: the detail says who relies on the znode, and names a way out. Also the errors of requests.
   [[nodiscard]] result<void> check(znode_action action, std::string_view path, const stat_t& stat,
                                    std::string_view tree = {});
@@ -54,7 +54,7 @@ class reliance_check {
   result<void> status_;
 };
 
-/// Like reliance_check::check(), for new data in a single znode.
+/// Like in_use_check::check(), for new data in a single znode.
 [[nodiscard]] result<void> check_overwrite(operations on, const std::string& path);
 
 }  // namespace zkr::cli

@@ -6,7 +6,7 @@
 
 namespace zkr::cli {
 
-int copy_tree(tree_ends& ends, const copy_wishes& how) {
+int copy_tree(tree_ends& ends, const copy_settings& how) {
   constexpr copy_purpose purpose{"cp", "already exist", "--keep to skip them or --replace to overwrite them", "--keep"};
   auto& [from, to] = ends;
   progress shown;
@@ -24,7 +24,7 @@ int copy_tree(tree_ends& ends, const copy_wishes& how) {
   if (ended.value_or(exit_status::ok) == exit_status::ok) warn_about_holds(purpose.verb, holds);
   if (ended) return *ended;
   if (const auto checked = check_copied_source(from, *tree, purpose.verb); !checked) {
-    return complain(checked.error(), work.done() + ", but TARGET may be incomplete or inconsistent; do not use it");
+    return print_error(checked.error(), work.done() + ", but TARGET may be incomplete or inconsistent; do not use it");
   }
   return print_after_change(work.done() + ephemerals_left_out(*tree) + "\n", work.done());
 }

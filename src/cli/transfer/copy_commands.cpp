@@ -197,7 +197,7 @@ int connect_and_run(const std::string& verb, const connection_settings& global, 
   if (!to) return exit_status::failure;
   to->allows_open = given.allow_open;
   const auto overlap = ends_overlap(*from, *to);
-  if (!overlap.has_value()) return complain(overlap.error(), "could not check whether SOURCE and TARGET overlap");
+  if (!overlap.has_value()) return print_error(overlap.error(), "could not check whether SOURCE and TARGET overlap");
   if (*overlap) {
     return refuse_copy(verb, "SOURCE and TARGET are the same znode, or one is a descendant of the other",
                        exit_status::usage);
@@ -222,7 +222,7 @@ CLI::App& add_two_ended(CLI::App& app, command_line& line, const std::string& ve
 }
 
 void add_copy(CLI::App& app, command_line& line) {
-  const auto how = std::make_shared<copy_wishes>();
+  const auto how = std::make_shared<copy_settings>();
   auto& command = add_two_ended(app, line, "cp", "Copy a znode and its descendants, within or between ensembles",
                                 copy_footer, [how](tree_ends& ends) { return copy_tree(ends, *how); });
   add_copy_wishes(command, *how);
@@ -230,7 +230,7 @@ void add_copy(CLI::App& app, command_line& line) {
 }
 
 void add_move(CLI::App& app, command_line& line) {
-  const auto how = std::make_shared<copy_wishes>();
+  const auto how = std::make_shared<copy_settings>();
   auto& command = add_two_ended(app, line, "mv", "Move a znode and its descendants, within or between ensembles",
                                 move_footer, [how](tree_ends& ends) { return move_tree(ends, *how); });
   command.add_flag("--replace", how->replace, "Overwrite target znodes that already exist with different data or ACLs");
@@ -270,7 +270,7 @@ void add_allow_open(CLI::App& command, bool& into) {
                    "they join or the znodes that they replace");
 }
 
-void add_copy_wishes(CLI::App& command, copy_wishes& into) {
+void add_copy_wishes(CLI::App& command, copy_settings& into) {
   auto* keep = command.add_flag("--keep", into.keep, "Keep the data and ACLs of znodes that already exist");
   command.add_flag("--replace", into.replace, "Overwrite the data and ACLs of znodes that already exist")
       ->excludes(keep);

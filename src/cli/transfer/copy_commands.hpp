@@ -6,8 +6,8 @@
 // The entry points of cp, mv and mirror, after both ends are connected. Each returns the tool's exit status.
 namespace zkr::cli {
 
-int copy_tree(tree_ends& ends, const copy_wishes& how);
-int move_tree(tree_ends& ends, const copy_wishes& how);
+int copy_tree(tree_ends& ends, const copy_settings& how);
+int move_tree(tree_ends& ends, const copy_settings& how);
 
 struct mirror_request {
   counter_policy counters = counter_policy::automatic;

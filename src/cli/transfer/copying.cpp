@@ -45,7 +45,7 @@ int refuse_copy(std::string_view verb, std::string_view why, int status) {
 int stop_before_writing(std::string_view verb, const error& why, progress& shown) {
   shown.end();
   const bool is_refusal = (why.code() == errc::invalid_state || why.code() == errc::too_large) && why.path().empty();
-  return is_refusal ? refuse_copy(verb, why.detail()) : complain(why);
+  return is_refusal ? refuse_copy(verb, why.detail()) : print_error(why);
 }
 
 void warn_about_copy(std::string_view verb, std::string_view what) {
@@ -110,7 +110,7 @@ std::string ephemerals_left_out(const node_source& from) {
   return from.ephemerals() > 0 ? fmt::format(", left out {} ephemeral", from.ephemerals()) : "";
 }
 
-std::optional<int> make_nodes(importer& work, const copy_wishes& how, const copy_purpose& purpose, progress& shown) {
+std::optional<int> make_nodes(importer& work, const copy_settings& how, const copy_purpose& purpose, progress& shown) {
   const std::size_t total = work.source().entries().size();
   if (const auto in_the_way = work.in_the_way(); in_the_way > 0 && how.existing() == existing_nodes::refused) {
     shown.end();
@@ -118,7 +118,7 @@ std::optional<int> make_nodes(importer& work, const copy_wishes& how, const copy
                                                  purpose.exist, work.first_in_the_way(), purpose.ways));
   }
   auto checked = work.check_lock_parents();
-  if (checked) checked = check_target_reliance(work);
+  if (checked) checked = check_target_not_in_use(work);
   if (checked) checked = check_queue_merges(work);
   if (checked) checked = check_store_overwrites(work);
   if (checked) checked = check_open_znodes(work);
@@ -130,7 +130,7 @@ std::optional<int> make_nodes(importer& work, const copy_wishes& how, const copy
     const auto plan = work.plan();
     const int printed = print_raw(fmt::format("{}would create {} nodes, set {}\n", plan.lines, plan.created, plan.set));
     const auto whole = work.stores().check(purpose.verb);
-    return whole ? printed : complain(whole.error());
+    return whole ? printed : print_error(whole.error());
   }
   auto written = work.write();
   shown.end();
@@ -139,8 +139,8 @@ std::optional<int> make_nodes(importer& work, const copy_wishes& how, const copy
   if (written) return std::nullopt;
   // After --replace, a second run with --keep would leave the remaining znodes as they were.
   const std::string_view option = how.existing() == existing_nodes::refused ? purpose.again : "";
-  return complain(written.error(), fmt::format("{}{} of {}; {}", unknown_outcomes(work.unknown_writes()), work.done(),
-                                               total, how_to_continue(work, option)));
+  return print_error(written.error(), fmt::format("{}{} of {}; {}", unknown_outcomes(work.unknown_writes()),
+                                                  work.done(), total, how_to_continue(work, option)));
 }
 
 }  // namespace zkr::cli

@@ -12,7 +12,7 @@
 namespace zkr::cli {
 
 /// The options for znodes that already exist, for dry runs and for sequence counters.
-struct copy_wishes {
+struct copy_settings {
   bool keep = false;
   bool replace = false;
   bool dry_run = false;
@@ -60,6 +60,6 @@ struct copy_purpose {
 /// Writes the znodes of an importer, after its look(). If not all can be written, it prints the reason on standard
 /// error.
 /// @return  the exit status if the command has to end here, after a failure or a dry run.
-std::optional<int> make_nodes(importer& work, const copy_wishes& how, const copy_purpose& purpose, progress& shown);
+std::optional<int> make_nodes(importer& work, const copy_settings& how, const copy_purpose& purpose, progress& shown);
 
 }  // namespace zkr::cli

@@ -54,7 +54,7 @@ int export_nodes(const connection_settings& settings, const std::string& path, c
   }
   if (status != exit_status::ok) return status;
   shown.end();
-  if (const auto checked = check_copied_source(*from, *tree, "export"); !checked) return complain(checked.error());
+  if (const auto checked = check_copied_source(*from, *tree, "export"); !checked) return print_error(checked.error());
   return to.finish();
 }
 

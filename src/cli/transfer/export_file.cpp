@@ -84,7 +84,7 @@ int export_file::add(exported_node which) {
 int export_file::write_pending() {
   if (!pending_) return exit_status::ok;
   const auto line = to_line(*pending_);
-  if (!line) return complain(line.error());
+  if (!line) return print_error(line.error());
   return std::fwrite(line->data(), 1, line->size(), to_) == line->size() ? exit_status::ok : fail(errno);
 }
 

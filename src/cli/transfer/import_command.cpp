@@ -187,7 +187,7 @@ Examples:
 struct import_arguments {
   std::string file = "-";
   std::string under = "/";
-  copy_wishes how;
+  copy_settings how;
   bool allow_incomplete = false;
   bool allow_open = false;
 };

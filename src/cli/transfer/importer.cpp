@@ -270,7 +270,7 @@ std::vector<counter_goal> importer::counter_goals() const {
 }
 
 std::int64_t importer::target_zxid() const {
-  return recipe_access::core(with_)->read(&detail::session_course::last_zxid);
+  return recipe_access::core(with_)->read(&detail::session_manager::last_zxid);
 }
 
 importer::plan_text importer::plan() const {

@@ -92,7 +92,7 @@ std::optional<tree_end> connect_end(const location& which, connection_settings s
   auto outcome = connect_without_size_limit(settings);
   auto& connected = outcome.client;
   if (!connected && which.servers.empty()) {
-    complain_about_connecting(outcome, settings);
+    print_connect_error(outcome, settings);
   } else if (!connected && connected.error().code() == errc::auth_failed) {
     print_message("cannot connect to {}: {}; {}", printable(which.servers), printable(connected.error().message()),
                   permission_advice());

@@ -16,7 +16,7 @@
 #include "cli/transfer/open_znodes.hpp"
 #include "cli/transfer/recipe_merges.hpp"
 #include "cli/transfer/source_checks.hpp"
-#include "recipes/common/reliance.hpp"
+#include "recipes/common/znode_use.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/sequence.hpp"
 
@@ -87,7 +87,7 @@ result<void> check_surplus(const std::string& top, const std::vector<tree_node>&
   const recipes::znode_facts source{[&](const std::string& path) { return wanted.find(path) ? &present : nullptr; }};
   // Queues drain, so the tasks of a queue that the source still has do not count.
   const auto is_task = [&source](const std::string& path) {
-    return recipes::work_queue_reliance({recipes::znode_action::merge, source, path}).has_value();
+    return recipes::work_queue_use({recipes::znode_action::merge, source, path}).has_value();
   };
   std::ptrdiff_t deleted = 0;
   std::ptrdiff_t all = 0;
@@ -120,7 +120,7 @@ class mirror_pass {
   /// Returns the progress so far, such as "created 1 nodes, set 2, removed 3".
   [[nodiscard]] std::string done() const;
   /// After a failure, returns how far the pass got and how to continue.
-  [[nodiscard]] std::string to_go_on() const;
+  [[nodiscard]] std::string resume_advice() const;
   /// Returns the exit status of a pass that has ended with `status`. It is a failure if the target lacks a reservation or a pause.
   [[nodiscard]] int report_holds(int status) const;
 
@@ -178,7 +178,7 @@ result<void> mirror_pass::compare(const std::string& top) {
 
 result<void> mirror_pass::check() {
   if (auto checked = work_->check_lock_parents(); !checked) return checked;
-  if (auto checked = check_target_reliance(*work_, surplus_); !checked) return checked;
+  if (auto checked = check_target_not_in_use(*work_, surplus_); !checked) return checked;
   return check_counters_and_tokens(*work_, asked_.counters);
 }
 
@@ -188,7 +188,7 @@ int mirror_pass::print_plan() const {
   const int printed =
       print_raw(fmt::format("{}would create {} nodes, set {}, remove {}\n", lines, created, set, surplus_.size()));
   const auto whole = work_->stores().check("mirror");
-  return whole ? printed : complain(whole.error());
+  return whole ? printed : print_error(whole.error());
 }
 
 result<void> mirror_pass::write() {
@@ -260,7 +260,7 @@ result<void> mirror_pass::repeat_changed_recipes() {
   return outcome ? check_source() : outcome;
 }
 
-std::string mirror_pass::to_go_on() const {
+std::string mirror_pass::resume_advice() const {
   return fmt::format("{}{}; {}", unknown_outcomes(work_->unknown_writes() + unknown_removals_ + unknown_repeats_),
                      done(), how_to_continue(*work_, ""));
 }
@@ -301,7 +301,7 @@ int mirror_tree(tree_ends& ends, const mirror_request& asked) {
   done = pass.write();
   if (done) done = pass.repeat_changed_recipes();
   shown.end();
-  if (!done) return complain(done.error(), pass.to_go_on());
+  if (!done) return print_error(done.error(), pass.resume_advice());
   return pass.report_holds(print_after_change(pass.done() + "\n", pass.done()));
 }
 

@@ -225,7 +225,7 @@ result<void> check_copies_remain(tree_ends& ends, const std::vector<seen_node>& 
 }
 
 /// Returns the exit status if the command ends with the copy.
-std::optional<int> write_copies(tree_end& to, live_tree& tree, const copy_wishes& how, move_facts& facts,
+std::optional<int> write_copies(tree_end& to, live_tree& tree, const copy_settings& how, move_facts& facts,
                                 progress& shown) {
   helper_login login(to);
   importer work(to, tree, to_move.verb, how.existing(), login, shown);
@@ -252,12 +252,12 @@ std::optional<int> write_copies(tree_end& to, live_tree& tree, const copy_wishes
 /// Copies the source and checks that it has not changed. Returns the exit status if the command ends here. @param
 /// sources  receives the znodes to delete. They take much less memory than the tree, which is freed when the function
 /// returns.
-std::optional<int> copy_unchanged(tree_ends& ends, const copy_wishes& how, std::vector<seen_node>& sources,
+std::optional<int> copy_unchanged(tree_ends& ends, const copy_settings& how, std::vector<seen_node>& sources,
                                   move_facts& facts, progress& shown) {
   auto& [from, to] = ends;
   auto nodes = list_for_move(from, !how.dry_run, shown);
   if (!nodes) return shown.fail(nodes.error());
-  reliance_check users(from.session);
+  in_use_check users(from.session);
   for (const tree_node& one : *nodes) {
     // A pause is not copied, so it would be lost even if its whole election moved.
     const auto checked = users.check(znode_action::remove, one.path, one.stat,
@@ -271,7 +271,8 @@ std::optional<int> copy_unchanged(tree_ends& ends, const copy_wishes& how, std::
   if (!tree) return shown.fail(tree.error());
   if (const auto allowed = check_move_permissions(from, *tree); !allowed) {
     shown.end();
-    if (!how.dry_run || allowed.error().code() != errc::no_auth) return complain(allowed.error(), "nothing was done");
+    if (!how.dry_run || allowed.error().code() != errc::no_auth)
+      return print_error(allowed.error(), "nothing was done");
     warn_about_copy(to_move.verb, "the move would fail: " + allowed.error().message());
   }
   if (const auto ended = write_copies(to, *tree, how, facts, shown)) return ended;
@@ -280,7 +281,7 @@ std::optional<int> copy_unchanged(tree_ends& ends, const copy_wishes& how, std::
   if (!checked || !tree->changes().empty()) {
     shown.end();
     return checked ? report_changed_source(*tree, facts.is_new_target)
-                   : complain(checked.error(), facts.advice_for_intact_source());
+                   : print_error(checked.error(), facts.advice_for_intact_source());
   }
   sources = tree->sources();
   return std::nullopt;
@@ -289,7 +290,7 @@ std::optional<int> copy_unchanged(tree_ends& ends, const copy_wishes& how, std::
 int remove_source(tree_ends& ends, const std::vector<seen_node>& sources, const move_facts& facts, progress& shown) {
   if (const auto whole = check_copies_remain(ends, sources); !whole) {
     shown.end();
-    return complain(whole.error(), facts.advice_for_intact_source());
+    return print_error(whole.error(), facts.advice_for_intact_source());
   }
   const auto report = remove_unchanged(ends.from.session, sources, shown);
   shown.end();
@@ -297,8 +298,8 @@ int remove_source(tree_ends& ends, const std::vector<seen_node>& sources, const 
   const int status = is_complete ? exit_status::ok : report_partial_removal(report, sources, facts);
   if (report.failure) return status;
   if (const auto whole = check_copies_remain(ends, sources); !whole) {
-    return complain(whole.error(),
-                    "the copy was complete and SOURCE has been deleted, but TARGET may now be incomplete");
+    return print_error(whole.error(),
+                       "the copy was complete and SOURCE has been deleted, but TARGET may now be incomplete");
   }
   if (!is_complete) return status;
   warn_about_quotas(ends.from, to_move.verb);
@@ -308,7 +309,7 @@ int remove_source(tree_ends& ends, const std::vector<seen_node>& sources, const 
 
 }  // namespace
 
-int move_tree(tree_ends& ends, const copy_wishes& how) {
+int move_tree(tree_ends& ends, const copy_settings& how) {
   auto& [from, to] = ends;
   if (is_of_server(from.whole_path())) {
     return refuse_copy("mv", from.whole_path() + " belongs to the server and cannot be moved", exit_status::usage);

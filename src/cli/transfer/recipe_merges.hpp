@@ -11,8 +11,8 @@ namespace zkr::cli {
 [[nodiscard]] result<void> check_queue_merges(importer& work);
 
 /// Checks that `work` overwrites no part of a recipe without the rest, and that the target's `surplus` may be deleted.
-/// @par Errors  Those of reliance_check::check().
-[[nodiscard]] result<void> check_target_reliance(const importer& work, const std::vector<std::string>& surplus = {});
+/// @par Errors  Those of in_use_check::check().
+[[nodiscard]] result<void> check_target_not_in_use(const importer& work, const std::vector<std::string>& surplus = {});
 
 /// Returns whether the source has a task of a work queue. Once it is copied, a second run fails check_tasks_are_new().
 [[nodiscard]] result<bool> has_tasks(importer& work);

@@ -11,8 +11,8 @@
 #include "cli/transfer/copying.hpp"
 #include "cli/transfer/node_source.hpp"
 #include "cli/trees/tree_listing.hpp"
-#include "recipes/common/queue/reservation_name.hpp"
-#include "recipes/common/reliance.hpp"
+#include "recipes/common/contenders/reservation_name.hpp"
+#include "recipes/common/znode_use.hpp"
 #include "recipes/leader_election/pause_layout.hpp"
 #include "zkrecipes/path.hpp"
 
@@ -23,7 +23,7 @@ std::string torn_recipe(const live_tree& tree, const live_tree::change& changed)
   const node own{changed.data_start, {}};
   const node other{};
   const auto get = [&](const std::string& one) { return one == path ? &own : tree.find(one) ? &other : nullptr; };
-  const auto whole = recipes::who_relies({znode_action::copy, {get}, path});
+  const auto whole = recipes::find_use({znode_action::copy, {get}, path});
   const auto root = whole ? tree.find(whole->root) : std::nullopt;
   return root ? fmt::format("the {} {}", whole->text, tree.source_path(*root)) : "";
 }
@@ -93,7 +93,7 @@ std::vector<std::string> find_holds(const std::vector<tree_node>& znodes, const 
     if (recipes::is_reservation(one.path)) {
       const node listed{{}, one.stat};
       const recipes::znode_facts facts{[&listed](const std::string&) { return &listed; }, {}, now_ms};
-      if (!recipes::contender_reliance({recipes::znode_action::remove, facts, one.path})) continue;
+      if (!recipes::contender_use({recipes::znode_action::remove, facts, one.path})) continue;
       holds.push_back(fmt::format(
           "the reservation of {} is not copied, so another process can take the copy of that lock; to keep the lock "
           "reserved, run zkr reserve on the copy",

@@ -14,6 +14,6 @@ void add_counter_option(CLI::App& command, counter_policy& into);
 /// Adds --allow-open.
 void add_allow_open(CLI::App& command, bool& into);
 /// Adds --keep, --replace, --dry-run and --counters.
-void add_copy_wishes(CLI::App& command, copy_wishes& into);
+void add_copy_wishes(CLI::App& command, copy_settings& into);
 
 }  // namespace zkr::cli

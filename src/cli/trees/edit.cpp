@@ -95,9 +95,9 @@ class editor_loop final : public command_loop {
 
   int begin() override {
     auto found = client_.get(path_);
-    if (!found) return complain(found.error());
+    if (!found) return print_error(found.error());
     before = *std::move(found);
-    if (const auto checked = check_overwrite(client_, path_); !checked) return complain(checked.error());
+    if (const auto checked = check_overwrite(client_, path_); !checked) return print_error(checked.error());
     client_.close();
     if (!file.write(path_, before.data))
       return exit_with(exit_status::failure, "cannot write {}: {}", printable(file.name()), std::strerror(errno));
@@ -137,7 +137,7 @@ result<stat_t> write_back(client& with, const std::string& path, std::string dat
   return with.set(path, std::move(data), seen.version);
 }
 
-int complain_of_text(const edited_file& file, const std::string& why) {
+int print_text_error(const edited_file& file, const std::string& why) {
   return exit_with(exit_status::failure, "{}; nothing was written; the edited text is in {}", printable(why),
                    printable(file.name()));
 }
@@ -156,22 +156,22 @@ int finish_edit(const connection_settings& settings, const std::string& path, ed
   file.keep(is_changed);
   if (ended != exit_status::ok) {
     const auto why = fmt::format("edit: the editor exited with status {}", ended);
-    if (is_changed) return complain_of_text(file, why);
+    if (is_changed) return print_text_error(file, why);
     return exit_with(exit_status::failure, "{}; nothing was written", why);
   }
   if (!is_changed) return exit_status::ok;
   if (after->find('\0') != std::string::npos && before.data.find('\0') == std::string::npos)
-    return complain_of_text(file, fmt::format("edit: {}", detail::nul_byte_message));
+    return print_text_error(file, fmt::format("edit: {}", detail::nul_byte_message));
 
   auto with = connect_for_trees(settings);
-  if (!with) return complain_of_text(file, "edit: cannot connect to a server");
+  if (!with) return print_text_error(file, "edit: cannot connect to a server");
   const auto written = write_back(*with, path, *std::move(after), before.stat);
   if (!written && written.error().outcome() == outcome::unknown) {
     return exit_with(exit_status::failure,
                      "{}; check with zkr get whether the znode was written; the edited text is in {}",
                      printable(written.error().message()), printable(file.name()));
   }
-  if (!written) return complain_of_text(file, written.error().message());
+  if (!written) return print_text_error(file, written.error().message());
   file.keep(false);
   return print_after_change(fmt::format("{}\n", written->version), path + " was written");
 }

@@ -72,19 +72,19 @@ std::int64_t clock_of_servers(const connection_settings& settings) {
 }  // namespace
 
 int find_nodes(const connection_settings& settings, const find_request& wanted) {
-  const auto with = connect_or_complain(settings);
+  const auto with = connect_or_print_error(settings);
   if (!with) return exit_status::failure;
   const std::int64_t now_ms = asks_for_ages(wanted) ? clock_of_servers(settings) : 0;
   match_utf8();
   auto nodes = list_tree(*with, settings.timeout, wanted.path);
-  if (!nodes) return complain(nodes.error());
+  if (!nodes) return print_error(nodes.error());
   std::vector<tree_node*> found;
   for (tree_node& one : *nodes) {
     if (matches(one, wanted, now_ms)) found.push_back(&one);
   }
   if (wanted.world_writable) {
     auto writable = keep_world_writable(*with, found);
-    if (!writable) return complain(writable.error());
+    if (!writable) return print_error(writable.error());
     found = *std::move(writable);
   }
   std::string lines;
@@ -96,7 +96,7 @@ int find_nodes(const connection_settings& settings, const find_request& wanted) 
       lines.append(one->path).push_back(wanted.ends_with_nul ? '\0' : '\n');
     }
   }
-  return complain_of_unreadable(*nodes, wanted.json_text ? print_json(objects) : print_raw(lines));
+  return print_unreadable(*nodes, wanted.json_text ? print_json(objects) : print_raw(lines));
 }
 
 }  // namespace zkr::cli

@@ -91,10 +91,10 @@ int grep_nodes(const connection_settings& settings, const grep_request& wanted) 
     if (what.emplace_back(text, wanted).problem().empty()) continue;
     return exit_with(exit_status::usage, "grep: invalid pattern '{}': {}", printable(text), what.back().problem());
   }
-  auto with = connect_or_complain(settings);
+  auto with = connect_or_print_error(settings);
   if (!with) return exit_status::failure;
   const auto nodes = list_tree(*with, settings.timeout, wanted.path);
-  if (!nodes) return complain(nodes.error());
+  if (!nodes) return print_error(nodes.error());
 
   const bool is_terminal = ::isatty(STDOUT_FILENO) != 0;
   int status = exit_status::failure;  // until something is found
@@ -112,9 +112,9 @@ int grep_nodes(const connection_settings& settings, const grep_request& wanted) 
     if (one.is_readable && one.stat.data_length > 0 && printed == exit_status::ok && window.admit())
       with->async_get(one.path, window.then<node>(take, static_cast<std::size_t>(one.stat.data_length)));
   }
-  if (const auto read = window.finish(); !read) return complain(read.error());
+  if (const auto read = window.finish(); !read) return print_error(read.error());
   if (printed != exit_status::ok || print_raw(lines) != exit_status::ok) return exit_status::failure;
-  return complain_of_unreadable(*nodes, status);
+  return print_unreadable(*nodes, status);
 }
 
 }  // namespace zkr::cli

@@ -25,9 +25,9 @@ result<std::vector<tree_node>> list_tree(const operations& on, std::optional<dur
   return nodes;
 }
 
-int complain_of_unreadable(const std::vector<tree_node>& nodes, int status) {
+int print_unreadable(const std::vector<tree_node>& nodes, int status) {
   for (const tree_node& one : nodes) {
-    if (!one.is_readable) status = complain(error(errc::no_auth, "read", one.path));
+    if (!one.is_readable) status = print_error(error(errc::no_auth, "read", one.path));
   }
   return status;
 }

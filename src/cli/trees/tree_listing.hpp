@@ -19,7 +19,7 @@ enum class if_unreadable { include, fail };
                                                        if_unreadable then = if_unreadable::include);
 /// Prints a line on standard error for each znode that may not be read. @return a failure status if there is such a
 /// znode, and otherwise `status`.
-int complain_of_unreadable(const std::vector<tree_node>& nodes, int status);
+int print_unreadable(const std::vector<tree_node>& nodes, int status);
 
 /// `{"path": ..., "stat": ...}`.
 [[nodiscard]] nlohmann::ordered_json listed_json(const tree_node& which);

@@ -136,7 +136,7 @@ void watch_loop::run_next() {
   const node_event what = *std::exchange(next_, std::nullopt);
   retry_at_ = no_deadline;
   if (const auto input = set_command_input(what.now ? std::string_view(what.now->data) : ""); !input)
-    return fail(complain(input.error()));
+    return fail(print_error(input.error()));
   auto on_end = [this, what](const command_end& end) { on_command_end(what, end.status); };
   const char* const defaults = std::getenv("ZKR_CONFIG");
   start(
@@ -166,15 +166,15 @@ void watch_loop::on_command_end(const node_event& what, int status) {
 }
 
 int watch_loop::on_state(const node_change& now) {
-  if (now.problem) return complain(*now.problem);
+  if (now.problem) return print_error(*now.problem);
   const auto was = std::exchange(known_, now.node);
   return tell(now.path, was ? &*was : nullptr, now.node ? std::make_shared<const node>(*now.node) : nullptr);
 }
 
 int watch_loop::on_state(const tree_snapshot& now) {
-  if (now.problem && !now.root) return complain(*now.problem);
+  if (now.problem && !now.root) return print_error(*now.problem);
   if (now.problem && std::exchange(complaint_, now.problem->message()) != now.problem->message()) {
-    complain(*now.problem);
+    print_error(*now.problem);
   }
   if (now.state != freshness::fresh) return exit_status::ok;
   int status = exit_status::ok;

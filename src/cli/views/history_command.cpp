@@ -10,10 +10,10 @@ namespace zkr::cli {
 namespace {
 
 int show_history(const connection_settings& settings, const std::string& path, bool as_json) {
-  auto with = connect_or_complain(settings);
+  auto with = connect_or_print_error(settings);
   if (!with) return exit_status::failure;
   const auto job = read_job(*with, path);
-  if (!job) return complain(job.error());
+  if (!job) return print_error(job.error());
   if (as_json) return print_json(runs_json(job->runs));
   if (job->runs.empty()) print_message("history: no run of a job is recorded at {}; check the path", printable(path));
   return print_raw(runs_table(job->runs));

@@ -88,7 +88,7 @@ std::string overview_report(const overview_request& asked, const recipe_survey& 
 }
 
 int print_overview_metrics(const connection_settings& settings, const overview_request& asked) {
-  auto with = connect_or_complain(settings);
+  auto with = connect_or_print_error(settings);
   const recipe_survey unread{.findings = {{recipe_level::unknown, "not_read", asked.path, "no session"}},
                              .is_cut_short = true};
   const auto survey = with ? asked.survey(*with) : unread;
@@ -154,7 +154,7 @@ int show_overview(const connection_settings& settings, const overview_request& a
       return exit_with(exit_status::usage, "overview: --expect {} is not at or below PATH", printable(recipe));
   }
   if (asked.prometheus) return print_overview_metrics(settings, asked);
-  auto with = connect_or_complain(settings);
+  auto with = connect_or_print_error(settings);
   if (!with) return exit_status::failure;
   if (asked.watch) return overview_watch(*with, asked).run();
   const auto survey = asked.survey(*with);

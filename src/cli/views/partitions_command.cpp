@@ -182,12 +182,12 @@ int print_partitions(client& with, partition_admin& admin, const partitions_argu
   // A reading is not atomic, so one reading of a settled group is not enough.
   for (bool was_at_rest = false;; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
     const auto map = admin.status(operation_wait(with));
-    if (!map) return complain(map.error());
+    if (!map) return print_error(map.error());
     const bool at_rest = !given.wait || is_at_rest(*map, given.drain);
     const bool confirmed = std::exchange(was_at_rest, at_rest) && at_rest;
     if (given.wait && !confirmed && boot_clock::now() < deadline) continue;
     const auto group = read_group_status(with, given.path, *map);
-    if (!group) return complain(group.error());
+    if (!group) return print_error(group.error());
     const int printed =
         given.json ? print_json(partition_json(given.path, *group)) : print_raw(partition_table(*group, given.each));
     if (at_rest) return printed;
@@ -197,7 +197,7 @@ int print_partitions(client& with, partition_admin& admin, const partitions_argu
 }
 
 int show_partitions(const connection_settings& connection, const partitions_arguments& given) {
-  auto with = connect_or_complain(connection);
+  auto with = connect_or_print_error(connection);
   if (!with) return exit_status::failure;
   auto acl = given.acl;
   if (!given.drain.empty()) {
@@ -207,7 +207,7 @@ int show_partitions(const connection_settings& connection, const partitions_argu
   }
   partition_admin admin(*with, given.path, std::move(acl));
   const auto changed = change_group(admin, given, operation_wait(*with));
-  if (changed && !*changed) return complain(changed->error());
+  if (changed && !*changed) return print_error(changed->error());
   if (changed && !given.wait && !given.json) return exit_status::ok;
 
   const int status = print_partitions(*with, admin, given, connection.timeout.value_or(default_timeout));

@@ -41,7 +41,7 @@ std::shared_ptr<call> call_queue::next(const in_flight_table& sent, std::size_t 
       if (one->at == call::stage::done) {
         ended.push_back(std::move(one));
         at = queue->erase(at);
-      } else if (one->internal ? sent.internal() < reserve : sent.users() < max_in_flight) {
+      } else if (one->internal ? sent.internal() < max_internal_in_flight : sent.users() < max_in_flight) {
         if (at == queue->begin()) {
           queue->pop_front();
         } else {

@@ -15,7 +15,7 @@ class call_queue {
   using calls = std::vector<std::shared_ptr<call>>;
   /// How many requests the library may have in flight in addition to max_in_flight, for lease renewals, recipes and
   /// subscriptions.
-  static constexpr std::size_t reserve = 2048;
+  static constexpr std::size_t max_internal_in_flight = 2048;
 
   void add(std::shared_ptr<call> one);
   /// Requeues a call that the transport has rejected or lost. It goes ahead of all later calls that are not urgent.

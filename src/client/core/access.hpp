@@ -33,7 +33,7 @@ class client_access {
   [[nodiscard]] static duration timeout(const session_ticket& of) noexcept { return of.timeout_; }
   /// Returns the ticket of the current session, even if the client has `close_on_crash`.
   [[nodiscard]] static result<session_ticket> ticket(const detail::client_core& of) {
-    const auto session = of.read(&detail::session_course::identity);
+    const auto session = of.read(&detail::session_manager::identity);
     if (!session) return session.error();
     return session_ticket(session->id, session->password, session->timeout);
   }

@@ -91,7 +91,7 @@ class server_follower final : public session_listener, public std::enable_shared
     // The certificates may match only the names that the user has given.
     const bool may_remove = is_new && !(tls && tls->check_names);
     // Name lookups and probes take time. The thread does not keep the client alive meanwhile.
-    auto change = [weak = weak_from_this(), to = client_, current = client->read(&session_course::servers),
+    auto change = [weak = weak_from_this(), to = client_, current = client->read(&session_manager::servers),
                    listed = *std::move(listed), text, may_remove] {
       auto chosen = choose_followed_servers(current, listed, may_remove);
       const auto core = to.lock();

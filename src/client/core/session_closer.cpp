@@ -39,7 +39,7 @@ class session_closer final : public transport::sink, public std::enable_shared_f
   }
   void on_open_failed(const error& /*why*/) override { close(); }
   void on_close_confirmed() override {
-    if (!may_be_rejected_ || transport_->what_it_can().exact_close) has_ended_ = true;
+    if (!may_be_rejected_ || transport_->supported_features().exact_close) has_ended_ = true;
   }
   void on_watch_event(const transport::watch_event& /*event*/) override {}
   void on_reply(std::uint64_t /*id*/, errc /*code*/, const wire::reply& /*body*/,

@@ -35,12 +35,12 @@ class shutdown_state {
     if (std::exchange(phase_, next) == shutdown_phase::open) began_ = now;
   }
 
-  /// @param hurry Tells work that does not end by itself to finish now. It may be empty. take_hurries() returns it.
-  [[nodiscard]] ticket add_work(task hurry) {
-    work_.emplace(++last_ticket_, std::move(hurry));
+  /// @param on_close Tells work that does not end by itself to finish now. It may be empty. take_close_callbacks() returns it.
+  [[nodiscard]] ticket add_work(task on_close) {
+    work_.emplace(++last_ticket_, std::move(on_close));
     return last_ticket_;
   }
-  /// Returns the work's unused `hurry`.
+  /// Returns the work's unused `on_close`.
   [[nodiscard]] task finish_work(ticket which) {
     const auto found = work_.extract(which);
     ZKRECIPES_EXPECT(!found.empty());
@@ -49,7 +49,7 @@ class shutdown_state {
   /// Whether there is accepted work, and the servers still respond.
   [[nodiscard]] bool has_to_store(time_point now) const noexcept { return !work_.empty() && !is_silent(now); }
   [[nodiscard]] bool has_stored() const noexcept { return is(shutdown_phase::storing) && work_.empty(); }
-  [[nodiscard]] std::vector<task> take_hurries() {
+  [[nodiscard]] std::vector<task> take_close_callbacks() {
     std::vector<task> all;
     for (auto& entry : work_) all.push_back(std::move(entry.second));
     return all;

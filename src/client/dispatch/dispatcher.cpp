@@ -100,7 +100,7 @@ void dispatcher::post_to_loss_thread(unique_function<void()> task) {
   post_counted(runtime().loss_clock(), &counts::loss_tasks, std::move(task));
 }
 
-// Both threads may be handling an alarm or a reply, which is not counted as work. A counted task is queued after it, so
+// Both threads may be handling a timer or a reply, which is not counted as work. A counted task is queued after it, so
 // waiting for that task covers it too.
 void dispatcher::complete_open_soon(std::weak_ptr<void> owner) {
   post_to_loss_thread({});

@@ -28,7 +28,7 @@ class dispatcher {
   /// The strand of recipes and subscriptions (deferred_work.hpp). Their calls do not count against `max_in_flight`.
   [[nodiscard]] const std::shared_ptr<strand>& inner_strand() const noexcept { return inner_strand_; }
   [[nodiscard]] executor* inner_executor() const noexcept { return inner_executor_.get(); }
-  /// The strand for the steps of the application's compound operations. Like blocking calls, they wait instead of
+  /// The strand for the steps of the application's multi-step operations. Like blocking calls, they wait instead of
   /// failing with `overloaded`.
   [[nodiscard]] const std::shared_ptr<strand>& step_strand() const noexcept { return step_strand_; }
   [[nodiscard]] executor* step_executor() const noexcept { return step_executor_.get(); }

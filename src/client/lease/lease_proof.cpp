@@ -6,7 +6,7 @@ namespace zkr::detail {
 namespace {
 
 /// Whether a request with this code may not even have reached the server's request processors.
-bool says_nothing(errc code) noexcept { return code != errc::ok && !is_leaders_decision(code); }
+bool proves_nothing(errc code) noexcept { return code != errc::ok && !is_leaders_decision(code); }
 
 /// Whether the leader has rejected one of the operations. The results of the other operations are placeholders.
 bool has_refusal(const wire::multi_reply& all) noexcept {
@@ -91,7 +91,7 @@ lease_proof proof_of(wire::opcode asked, errc code, const wire::reply& body) noe
     const auto* const results = std::get_if<wire::multi_reply>(&body);
     return results != nullptr && has_refusal(*results) ? lease_proof::commit : lease_proof::nothing;
   }
-  return says_nothing(code) ? lease_proof::nothing : lease_proof::heard;
+  return proves_nothing(code) ? lease_proof::nothing : lease_proof::heard;
 }
 
 }  // namespace zkr::detail

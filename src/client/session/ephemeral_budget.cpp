@@ -86,8 +86,9 @@ bool ephemeral_budget::begin_recount(std::size_t bytes, time_point submitted, ti
   state_.rested_at += recount_interval;
   state_.recounted_at = now;
   state_.freed = 0;
-  using kind = question::kind;
-  state_.to_ask.push_back({kind::fence, "/"});  // so that the reads show other clients' deletes, and our late creates
+  using kind = query::kind;
+  state_.to_ask.push_back(
+      {kind::write_barrier, "/"});  // so that the reads show other clients' deletes, and our late creates
   if (std::exchange(state_.inherited, false)) state_.to_ask.push_back({kind::ephemerals, "/"});
   std::set<std::string_view> parents;
   for (const auto& entry : state_.unnamed) parents.insert(parent_of_prefix(entry.first));
@@ -96,7 +97,7 @@ bool ephemeral_budget::begin_recount(std::size_t bytes, time_point submitted, ti
   return true;
 }
 
-std::optional<ephemeral_budget::question> ephemeral_budget::next_question() {
+std::optional<ephemeral_budget::query> ephemeral_budget::next_query() {
   if (state_.to_ask.empty() || state_.asked >= recount_reads_in_flight) return std::nullopt;
   auto next = std::move(state_.to_ask.front());
   state_.to_ask.pop_front();
@@ -104,17 +105,17 @@ std::optional<ephemeral_budget::question> ephemeral_budget::next_question() {
   return next;
 }
 
-void ephemeral_budget::take_answer(const question& asked, const answer& found) {
+void ephemeral_budget::take_answer(const query& asked, const answer& found) {
   --state_.asked;
   if (found.code != errc::ok && found.code != errc::no_node) return;  // A znode that cannot be checked still counts.
   switch (asked.what) {
-    case question::kind::fence:
-    case question::kind::remove: return;
-    case question::kind::ephemerals:
+    case query::kind::write_barrier:
+    case query::kind::remove: return;
+    case query::kind::ephemerals:
       for (const auto& path : found.names) add(path);
       return;
-    case question::kind::children: return name_children(asked.path, found.names);
-    case question::kind::exists:
+    case query::kind::children: return name_children(asked.path, found.names);
+    case query::kind::exists:
       if (found.is_ours) return;
       state_.freed += cost(asked.path);
       remove(asked.path);
@@ -128,7 +129,7 @@ void ephemeral_budget::name_children(const std::string& parent, const std::vecto
     auto path = path_of_child(parent, name);
     if (!unnamed_prefix(path) || state_.paths.contains(path)) continue;
     add(path);
-    state_.to_ask.push_back({question::kind::exists, std::move(path)});
+    state_.to_ask.push_back({query::kind::exists, std::move(path)});
   }
   std::erase_if(state_.unnamed, [&](const auto& entry) {
     const bool is_listed = parent_of_prefix(entry.first) == parent;

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client/session/ephemeral_question.hpp"
+#include "client/session/ephemeral_query.hpp"
 #include "client/session/path_set.hpp"
 #include "zkrecipes/clock.hpp"
 #include "zkrecipes/errc.hpp"
@@ -59,7 +59,7 @@ class ephemeral_budget {
 
   // ---- recounts ----
 
-  using question = ephemeral_question;
+  using query = ephemeral_query;
   using answer = ephemeral_answer;
 
   /// Starts a recount for a request of `bytes`. Returns false if a recount cannot help, if one has begun since the request
@@ -67,8 +67,8 @@ class ephemeral_budget {
   [[nodiscard]] bool begin_recount(std::size_t bytes, time_point submitted, time_point now);
   [[nodiscard]] bool recounting() const noexcept { return state_.asked > 0 || !state_.to_ask.empty(); }
   /// The next read to send, if any. Each must be answered by one call of take_answer(), unless the session ends.
-  [[nodiscard]] std::optional<question> next_question();
-  void take_answer(const question& asked, const answer& found);
+  [[nodiscard]] std::optional<query> next_query();
+  void take_answer(const query& asked, const answer& found);
 
  private:
   /// The prefix of the unnamed znode that could have this path, if any.
@@ -82,7 +82,7 @@ class ephemeral_budget {
     std::size_t counted = 0;   ///< The cost of `paths` and `unnamed`.
     std::size_t reserved = 0;  ///< The cost of the creates in flight.
     bool inherited = false;
-    std::deque<question> to_ask;
+    std::deque<query> to_ask;
     std::size_t asked = 0;
     std::size_t freed = 0;  ///< By the latest recount.
     time_point recounted_at = time_point::min();

@@ -44,10 +44,10 @@ std::size_t ephemeral_limit(const client_options& options) noexcept {
   return std::min(options.max_ephemeral_bytes, options.max_request_bytes - margin);
 }
 
-wire::request request_of(const ephemeral_question& asked) {
-  using kind = ephemeral_question::kind;
+wire::request request_of(const ephemeral_query& asked) {
+  using kind = ephemeral_query::kind;
   switch (asked.what) {
-    case kind::fence: return wire::multi_request{{wire::check_request{asked.path, any_version}}};
+    case kind::write_barrier: return wire::multi_request{{wire::check_request{asked.path, any_version}}};
     case kind::ephemerals: return wire::get_ephemerals_request{.prefix = asked.path};
     case kind::children: return wire::get_children_request{.path = asked.path};
     case kind::remove: return wire::remove_request{asked.path, asked.version};
@@ -88,7 +88,7 @@ std::size_t ephemeral_ledger::release(call& one) noexcept {
 
 void ephemeral_ledger::disconnected() {
   strays_.stop();
-  out_.set_alarm(alarm::stray_search, no_deadline);
+  out_.set_timer(core_timer::stray_search, no_deadline);
 }
 
 void ephemeral_ledger::session_over() {
@@ -97,7 +97,7 @@ void ephemeral_ledger::session_over() {
   unresolved_.clear();
   recipe_znodes_.session_over();
   strays_.session_over();
-  out_.set_alarm(alarm::stray_search, no_deadline);
+  out_.set_timer(core_timer::stray_search, no_deadline);
   ZKRECIPES_EXPECT(!holds_queue());
 }
 
@@ -223,7 +223,7 @@ void ephemeral_ledger::count_read(const call& one, const call_reply& reply) {
 // ---- the ledger's own requests --------------------------------------------------------------------------------------
 
 // `then` is not called if the session has been replaced.
-std::shared_ptr<own_call> ephemeral_ledger::make_question(const ephemeral_question& asked, answer_receiver then) {
+std::shared_ptr<own_call> ephemeral_ledger::make_question(const ephemeral_query& asked, answer_receiver then) {
   auto answered = [this, asked, then = std::move(then)](const own_call& one) mutable {
     const auto& session = out_.current_session();
     if (one.generation != session.generation) return;
@@ -236,8 +236,8 @@ std::shared_ptr<own_call> ephemeral_ledger::make_question(const ephemeral_questi
 }
 
 void ephemeral_ledger::continue_recount() {
-  while (const auto next = budget_.next_question()) {
-    out_.send(make_question(*next, [this](const ephemeral_question& asked, const ephemeral_answer& found) {
+  while (const auto next = budget_.next_query()) {
+    out_.send(make_question(*next, [this](const ephemeral_query& asked, const ephemeral_answer& found) {
       if (!budget_.recounting()) return;
       budget_.take_answer(asked, found);
       continue_recount();
@@ -247,13 +247,13 @@ void ephemeral_ledger::continue_recount() {
 
 void ephemeral_ledger::search_for_strays() {
   ZKRECIPES_EXPECT(out_.is_connected());
-  out_.set_alarm(alarm::stray_search, no_deadline);
+  out_.set_timer(core_timer::stray_search, no_deadline);
   strays_.begin();
   continue_stray_search();
 }
 
 void ephemeral_ledger::continue_stray_search() {
-  while (const auto next = strays_.next_question()) {
+  while (const auto next = strays_.next_query()) {
     auto one = make_question(*next, [this, search = strays_.number()](const auto& asked, const auto& found) {
       if (search == strays_.number()) on_stray_answer(asked, found);
     });
@@ -262,14 +262,14 @@ void ephemeral_ledger::continue_stray_search() {
     out_.send(std::move(one));
   }
   if (expects_late_copy_ && strays_.is_idle())
-    out_.set_alarm(alarm::stray_search, out_.now() + out_.current_session().timeout);
+    out_.set_timer(core_timer::stray_search, out_.now() + out_.current_session().timeout);
 }
 
-void ephemeral_ledger::on_stray_answer(const ephemeral_question& asked, const ephemeral_answer& found) {
+void ephemeral_ledger::on_stray_answer(const ephemeral_query& asked, const ephemeral_answer& found) {
   const bool goes_on = strays_.take_answer(asked, found);
   continue_stray_search();
-  if (!goes_on) return out_.set_alarm(alarm::stray_search, out_.now() + out_.current_session().timeout / 10);
-  if (asked.what != ephemeral_question::kind::remove || found.code == errc::no_node) return;
+  if (!goes_on) return out_.set_timer(core_timer::stray_search, out_.now() + out_.current_session().timeout / 10);
+  if (asked.what != ephemeral_query::kind::remove || found.code == errc::no_node) return;
   const std::string reason =
       "no recipe uses this znode; the servers have applied a create late, or have returned to an earlier state";
   if (found.code == errc::ok) return out_.log(log_level::warning, "deleted " + asked.path + ": " + reason);

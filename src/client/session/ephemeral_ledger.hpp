@@ -39,7 +39,7 @@ class ephemeral_ledger {
 
   /// The session comes from another process, and may already own znodes.
   void session_inherited() noexcept { budget_.session_resumed(); }
-  /// The core calls this after a reconnect, and for alarm::stray_search.
+  /// The core calls this after a reconnect, and for core_timer::stray_search.
   void search_for_strays();
   void disconnected();
   void session_over();
@@ -54,7 +54,7 @@ class ephemeral_ledger {
   void mark(std::string& uuid) { recipe_znodes_.mark(uuid); }
 
  private:
-  using answer_receiver = unique_function<void(const ephemeral_question&, const ephemeral_answer&)>;
+  using answer_receiver = unique_function<void(const ephemeral_query&, const ephemeral_answer&)>;
 
   struct lost_creates {
     std::int64_t count = 0;
@@ -69,10 +69,10 @@ class ephemeral_ledger {
   void count_read(const call& one, const call_reply& reply);
   void resolve(std::string_view path);
 
-  [[nodiscard]] std::shared_ptr<own_call> make_question(const ephemeral_question& asked, answer_receiver then);
+  [[nodiscard]] std::shared_ptr<own_call> make_question(const ephemeral_query& asked, answer_receiver then);
   void continue_recount();
   void continue_stray_search();
-  void on_stray_answer(const ephemeral_question& asked, const ephemeral_answer& found);
+  void on_stray_answer(const ephemeral_query& asked, const ephemeral_answer& found);
 
   effects& out_;
   const std::size_t limit_;

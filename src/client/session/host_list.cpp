@@ -86,7 +86,7 @@ result<host_list> read_hosts(const client_options& options) {
   return list;
 }
 
-void settle(client_options& options) {
+void normalize(client_options& options) {
   if (const auto list = read_hosts(options)) options.hosts = list->servers + list->chroot;
   constexpr duration longest = std::chrono::years(100);
   options.operation_timeout = std::min(options.operation_timeout, longest);

@@ -25,6 +25,6 @@ struct host_list {
 
 /// Normalizes the options: `hosts` gets its chroot only once, and durations are capped so that adding them to a time
 /// cannot overflow.
-void settle(client_options& options);
+void normalize(client_options& options);
 
 }  // namespace zkr::detail

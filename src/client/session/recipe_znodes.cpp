@@ -88,9 +88,9 @@ bool recipe_znodes::is_superseded(std::string_view path, std::int64_t czxid) con
   return found != records_.end() && czxid <= found->second.created_after;
 }
 
-std::vector<ephemeral_question> recipe_znodes::places() const {
-  using kind = ephemeral_question::kind;
-  std::vector<ephemeral_question> all;
+std::vector<ephemeral_query> recipe_znodes::places() const {
+  using kind = ephemeral_query::kind;
+  std::vector<ephemeral_query> all;
   for (const auto& [key, one] : records_) {
     if (!one.was_deleted) continue;
     if (key.ends_with('/')) {

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client/session/ephemeral_question.hpp"
+#include "client/session/ephemeral_query.hpp"
 
 namespace zkr::detail {
 
@@ -44,7 +44,7 @@ class recipe_znodes {
   /// Whether a znode is older than the latest one that a recipe has created at its path.
   [[nodiscard]] bool is_superseded(std::string_view path, std::int64_t czxid) const;
   /// Returns the reads that would find the remembered deleted znodes if they reappear.
-  [[nodiscard]] std::vector<ephemeral_question> places() const;
+  [[nodiscard]] std::vector<ephemeral_query> places() const;
   /// Whether places() is incomplete.
   [[nodiscard]] bool has_forgotten() const noexcept { return has_forgotten_; }
 

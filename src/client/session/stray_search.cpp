@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "client/calls/classify.hpp"
-#include "client/session/fence_reply.hpp"
+#include "client/session/write_barrier_reply.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::detail {
@@ -41,11 +41,11 @@ void stray_search::begin() {
   stop();
   if (in_doubt_.empty() && !of_recipes_.has_forgotten() && of_recipes_.places().empty()) return;
   stage_ = stage::fencing;
-  to_ask_.push_back({ephemeral_question::kind::fence, "/"});
+  to_ask_.push_back({ephemeral_query::kind::write_barrier, "/"});
 }
 
 void stray_search::look() {
-  using kind = ephemeral_question::kind;
+  using kind = ephemeral_query::kind;
   stage_ = stage::looking;
   for (const auto& path : in_doubt_) to_ask_.push_back({kind::exists, path});
   const auto places = of_recipes_.places();
@@ -53,7 +53,7 @@ void stray_search::look() {
   to_ask_.insert(to_ask_.end(), places.begin(), places.end());
 }
 
-std::optional<ephemeral_question> stray_search::next_question() {
+std::optional<ephemeral_query> stray_search::next_query() {
   if (to_ask_.empty() || asked_ == stray_questions_in_flight) return std::nullopt;
   auto next = std::move(to_ask_.front());
   to_ask_.pop_front();
@@ -61,14 +61,14 @@ std::optional<ephemeral_question> stray_search::next_question() {
   return next;
 }
 
-bool stray_search::take_answer(const ephemeral_question& asked, const ephemeral_answer& found) {
-  using kind = ephemeral_question::kind;
+bool stray_search::take_answer(const ephemeral_query& asked, const ephemeral_answer& found) {
+  using kind = ephemeral_query::kind;
   --asked_;
-  if (asked.what == kind::fence ? !settles(found.code) : is_passing_failure(found.code)) {
+  if (asked.what == kind::write_barrier ? !is_barrier_committed(found.code) : is_passing_failure(found.code)) {
     stop();
     return false;
   }
-  if (asked.what == kind::fence) {
+  if (asked.what == kind::write_barrier) {
     look();
   } else if (asked.what == kind::ephemerals) {
     for (const auto& path : found.names) consider(path);
@@ -91,14 +91,14 @@ void stray_search::consider(std::string path) {
   if (!of_recipes_.may_return(path)) return;
   // The znode with the lowest czxid is superseded if any is.
   if (owned_.may_own(path) && !of_recipes_.is_superseded(path, 0)) return;
-  to_ask_.push_back({ephemeral_question::kind::exists, std::move(path)});
+  to_ask_.push_back({ephemeral_query::kind::exists, std::move(path)});
 }
 
 // Replies arrive in order, so `owned_` already includes every create that this answer can show.
 void stray_search::judge(const std::string& path, const ephemeral_answer& found) {
   if (!found.is_ours || !of_recipes_.may_return(path)) return;
   if (owned_.may_own(path) && !of_recipes_.is_superseded(path, found.stat.czxid)) return;
-  if (stage_ == stage::deleting) return to_ask_.push_back({ephemeral_question::kind::remove, path, found.stat.version});
+  if (stage_ == stage::deleting) return to_ask_.push_back({ephemeral_query::kind::remove, path, found.stat.version});
   suspects_.insert(path);
 }
 

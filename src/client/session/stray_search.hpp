@@ -31,9 +31,9 @@ class stray_search {
   /// Identifies the current search.
   [[nodiscard]] std::uint64_t number() const noexcept { return number_; }
   /// The next request to send, if any. Each must be answered by one call of take_answer(), unless the search is stopped.
-  [[nodiscard]] std::optional<ephemeral_question> next_question();
+  [[nodiscard]] std::optional<ephemeral_query> next_query();
   /// Returns false if the search has stopped, and should begin again later.
-  [[nodiscard]] bool take_answer(const ephemeral_question& asked, const ephemeral_answer& found);
+  [[nodiscard]] bool take_answer(const ephemeral_query& asked, const ephemeral_answer& found);
   [[nodiscard]] bool is_idle() const noexcept { return stage_ == stage::idle; }
   /// Whether the client must send nothing else. A recipe could otherwise replace a stray between its check and its deletion.
   [[nodiscard]] bool needs_silence() const noexcept { return stage_ == stage::deleting; }
@@ -50,7 +50,7 @@ class stray_search {
   std::set<std::string, std::less<>> in_doubt_;
   stage stage_ = stage::idle;
   std::uint64_t number_ = 0;
-  std::deque<ephemeral_question> to_ask_;
+  std::deque<ephemeral_query> to_ask_;
   std::size_t asked_ = 0;
   std::set<std::string> suspects_;
 };

@@ -26,7 +26,7 @@ inline constexpr std::size_t length = 36;
 inline constexpr field client_mark{8, 11};
 
 /// In a random UUID, the group `f` starts with 8, 9, a or b. A recipe starts it with `e` as a flag. For a contender,
-/// the flag means that it announces itself (lock_markers.hpp). For the configuration store or a `reserve`, it means
+/// the flag means that it announces itself (lock_patterns.hpp). For the configuration store or a `reserve`, it means
 /// that `number` is set.
 inline constexpr field flags{19, 4};
 

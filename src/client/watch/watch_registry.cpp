@@ -36,7 +36,7 @@ errc watch_registry::on_reply(const std::shared_ptr<call>& one, const call_reply
   drop(one_shot_.take_dropped());
   if (is_unwanted) drop_unwanted(one->path);
   if (one_shot_.has_abandoned()) clean_up_later();
-  out_.set_alarm_by(alarm::watch_poll, out_.now() + out_.current_session().timeout);
+  out_.set_timer_by(core_timer::watch_poll, out_.now() + out_.current_session().timeout);
   return code;
 }
 
@@ -122,9 +122,11 @@ void watch_registry::clean_up(const std::string& path) {
   drop_unwanted(path);
 }
 
-void watch_registry::clean_up_later() { out_.set_alarm_by(alarm::watch_cleanup, out_.now() + std::chrono::seconds(1)); }
+void watch_registry::clean_up_later() {
+  out_.set_timer_by(core_timer::watch_cleanup, out_.now() + std::chrono::seconds(1));
+}
 
-void watch_registry::on_cleanup_alarm(bool transport_sets_watches_again) {
+void watch_registry::on_cleanup_timer(bool transport_sets_watches_again) {
   auto abandoned = one_shot_.take_abandoned();
   drop(one_shot_.take_dropped());
   // A server keeps watches only for a connection.
@@ -186,8 +188,8 @@ void watch_registry::remove_from_server(const std::string& path, bool of_childre
 // If the client may not read a znode when it changes, the server uses the watch up without an event (CVE-2024-23944). The
 // registry therefore reads the stat of a znode whose watches have been silent, and fires those that have missed a change.
 
-void watch_registry::on_poll_alarm() {
-  if (one_shot_.empty()) return;  // The next watch sets the alarm again.
+void watch_registry::on_poll_timer() {
+  if (one_shot_.empty()) return;  // The next watch sets the timer again.
   const auto now = out_.now();
   const auto timeout = out_.current_session().timeout;
   if (out_.is_connected()) {
@@ -198,7 +200,7 @@ void watch_registry::on_poll_alarm() {
     }
     continue_polling();
   }
-  out_.set_alarm_by(alarm::watch_poll, now + timeout);
+  out_.set_timer_by(core_timer::watch_poll, now + timeout);
 }
 
 void watch_registry::continue_polling() {
@@ -216,7 +218,7 @@ void watch_registry::on_polled(const own_call& read) {
   ZKRECIPES_EXPECT(polls_in_flight_ != 0);
   --polls_in_flight_;
   if (read.generation != out_.current_session().generation) return;
-  if (read.code() == errc::throttled) return to_poll_.push_back(read.path);  // The next reply or alarm retries it.
+  if (read.code() == errc::throttled) return to_poll_.push_back(read.path);  // The next reply or timer retries it.
   fire_missed(read);
   continue_polling();
 }

@@ -42,8 +42,8 @@ class watch_registry {
   void clean_up(const std::string& path);
   /// Does the same for all paths a little later, so that the requests delay no handoff.
   void clean_up_later();
-  void on_cleanup_alarm(bool transport_sets_watches_again);
-  void on_poll_alarm();
+  void on_cleanup_timer(bool transport_sets_watches_again);
+  void on_poll_timer();
 
   /// Whether the server's events for a recursive watch name its root, instead of the znode that has changed.
   [[nodiscard]] bool events_name_root() const noexcept { return events_name_root_; }

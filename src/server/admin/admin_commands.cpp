@@ -17,7 +17,7 @@ namespace {
 
 using json = nlohmann::ordered_json;
 
-struct question {
+struct admin_request {
   processor& server;
   server_facts& facts;
   instant at;
@@ -28,10 +28,10 @@ json refused(const std::string& why) { return {{"error", why}}; }
 
 // ---- the server -----------------------------------------------------------------------------------------------------
 
-json ruok(const question&) { return json::object(); }
-json is_read_only(const question&) { return {{"read_only", false}}; }
+json ruok(const admin_request&) { return json::object(); }
+json is_read_only(const admin_request&) { return {{"read_only", false}}; }
 
-json configuration(const question& of) {
+json configuration(const admin_request& of) {
   const processor_options& options = of.server.options();
   return {{"client_port", of.facts.port},
           {"data_dir", of.facts.data_dir},
@@ -44,17 +44,17 @@ json configuration(const question& of) {
           {"client_port_listen_backlog", -1}};
 }
 
-json environment(const question&) {
+json environment(const admin_request&) {
   json shown = json::object();
   for (const auto& [name, value] : environment_of_server()) shown[name] = value;
   return shown;
 }
 
-json dirs(const question& of) {
+json dirs(const admin_request& of) {
   return {{"datadir_size", bytes_below(of.facts.data_dir)}, {"logdir_size", bytes_below(of.facts.data_log_dir)}};
 }
 
-json server_stats(const question& of) {
+json server_stats(const admin_request& of) {
   const processor_statistics& counted = of.server.statistics();
   const journal_figures disk = of.server.log() != nullptr ? of.server.log()->figures() : journal_figures();
   return {{"version", server_version},
@@ -78,9 +78,9 @@ json server_stats(const question& of) {
           {"node_count", node_count(of.server)}};
 }
 
-json monitor_all(const question& of) { return monitor(of.server, of.facts, of.at); }
+json monitor_all(const admin_request& of) { return monitor(of.server, of.facts, of.at); }
 
-json last_snapshot(const question& of) {
+json last_snapshot(const admin_request& of) {
   if (of.server.log() == nullptr) return refused("this server has no data directory");
   const std::string zxid = fmt::format("{:x}", of.server.log()->figures().snapshot_zxid);
   std::error_code failed;
@@ -106,7 +106,7 @@ json connection_basics(const connection& one) {
           {"packets_sent", one.sent}};
 }
 
-json stats(const question& of) {
+json stats(const admin_request& of) {
   json shown = server_stats(of);
   json list = json::array();
   for (const connection* one : by_age(of.server)) list.push_back(connection_basics(*one));
@@ -115,7 +115,7 @@ json stats(const question& of) {
   return shown;
 }
 
-json connections(const question& of) {
+json connections(const admin_request& of) {
   json list = json::array();
   for (const connection* one : by_age(of.server)) {
     json shown = connection_basics(*one);
@@ -138,7 +138,7 @@ json connections(const question& of) {
   return {{"connections", std::move(list)}, {"secure_connections", json::array()}};
 }
 
-json dump(const question& of) {
+json dump(const admin_request& of) {
   std::map<std::int64_t, std::vector<session_id>> sets;
   for (const auto& [id, one] : of.server.sessions().all()) {
     sets[whole_ms(one.deadline.time_since_epoch())].push_back(id);
@@ -164,12 +164,12 @@ json dump(const question& of) {
           {"session_id_to_ephemeral_paths_hex", std::move(ephemerals_hex)}};
 }
 
-json connection_stat_reset(const question& of) {
+json connection_stat_reset(const admin_request& of) {
   of.server.reset_connection_statistics();
   return json::object();
 }
 
-json stat_reset(const question& of) {
+json stat_reset(const admin_request& of) {
   of.server.reset_statistics();
   return json::object();
 }
@@ -181,7 +181,7 @@ session_id session_of(const processor& server, connection_id id) {
   return found == server.connections().end() ? 0 : found->second.last_session;
 }
 
-json watch_list(const question& of) {
+json watch_list(const admin_request& of) {
   std::map<session_id, json> by_session;
   for (const auto& [path, who] : of.server.watched().data().listing()) {
     for (const connection_id id : who) by_session[session_of(of.server, id)].push_back(path);
@@ -195,7 +195,7 @@ json watch_list(const question& of) {
   return {{"session_id_to_watched_paths", std::move(shown)}, {"session_id_to_watched_paths_hex", std::move(shown_hex)}};
 }
 
-json watches_by_path(const question& of) {
+json watches_by_path(const admin_request& of) {
   json shown = json::object();
   for (const auto& [path, who] : of.server.watched().data().listing()) {
     json& ids = shown[std::string(path)] = json::array();
@@ -208,7 +208,7 @@ json watches_by_path(const question& of) {
   return {{"path_to_session_ids", std::move(shown)}, {"path_to_session_ids_hex", std::move(shown_hex)}};
 }
 
-json watch_summary(const question& of) {
+json watch_summary(const admin_request& of) {
   const watch_table& table = of.server.watched().data();
   return {{"num_connections", table.watching_connections()},
           {"num_paths", table.watched_paths()},
@@ -217,14 +217,14 @@ json watch_summary(const question& of) {
 
 // ---- features that this server lacks: answer like a standalone Apache server, or explain why not --------------------
 
-json hash(const question&) { return {{"digests", json::array()}}; }
-json leader(const question&) { return refused("this server is standalone, so there is no leader"); }
-json observers(const question&) { return {{"synced_observers", 0}, {"observers", json::array()}}; }
-json voting_view(const question&) { return {{"current_config", json::object()}}; }
-json zab_state(const question&) { return {{"voting", false}, {"zabstate", ""}}; }
-json get_trace_mask(const question& of) { return {{"tracemask", of.facts.trace_mask}}; }
+json hash(const admin_request&) { return {{"digests", json::array()}}; }
+json leader(const admin_request&) { return refused("this server is standalone, so there is no leader"); }
+json observers(const admin_request&) { return {{"synced_observers", 0}, {"observers", json::array()}}; }
+json voting_view(const admin_request&) { return {{"current_config", json::object()}}; }
+json zab_state(const admin_request&) { return {{"voting", false}, {"zabstate", ""}}; }
+json get_trace_mask(const admin_request& of) { return {{"tracemask", of.facts.trace_mask}}; }
 // As with the four-letter command stmk, the mask is stored but has no effect.
-json set_trace_mask(const question& of) {
+json set_trace_mask(const admin_request& of) {
   const auto given = of.parameters.find("traceMask");
   if (given == of.parameters.end()) return refused("setTraceMask requires long traceMask argument");
   const std::string& text = given->second;
@@ -235,17 +235,19 @@ json set_trace_mask(const question& of) {
   of.facts.trace_mask = mask;
   return get_trace_mask(of);
 }
-json system_properties(const question&) {
+json system_properties(const admin_request&) {
   return refused("this server is not a Java program and has no system properties");
 }
-json all_data(const question&) {
+json all_data(const admin_request&) {
   return refused("this command is available only over HTTP and requires all permissions on the root znode");
 }
-json initial_configuration(const question&) { return refused("this server was started without a configuration file"); }
+json initial_configuration(const admin_request&) {
+  return refused("this server was started without a configuration file");
+}
 
 struct command {
   std::array<std::string_view, 3> names;  ///< The long name comes first. Unused entries are empty.
-  json (*answer)(const question&);
+  json (*answer)(const admin_request&);
 };
 
 constexpr std::array commands{

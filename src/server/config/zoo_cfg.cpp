@@ -51,7 +51,7 @@ std::string configuration::read(std::string_view text, std::string_view file) {
       if (std::string bad = take_member({one.key, one.value, place}); !bad.empty()) return bad;
     } else if (one.key == "dynamicConfigFile") {
       dynamic_file_ = one.value;
-    } else if (take_about_members(one, place)) {
+    } else if (take_membership_setting(one, place)) {
       continue;
     } else if (const std::string refused = refusal_of(one.key, one.value); !refused.empty()) {
       return fmt::format("{}: {}: {}", place, one.key, refused);
@@ -70,7 +70,7 @@ std::string configuration::read_members(std::string_view text, std::string_view 
   const properties from = parse_properties(text);
   for (const property_line& one : from.list) {
     const std::string place = fmt::format("{}:{}", file, one.line);
-    if (one.key == "version" || take_about_members(one, place)) continue;
+    if (one.key == "version" || take_membership_setting(one, place)) continue;
     if (!one.key.starts_with("server.")) {
       const std::string refused = refusal_of(one.key, one.value);
       return fmt::format("{}: {}: {}", place, one.key,
@@ -83,7 +83,7 @@ std::string configuration::read_members(std::string_view text, std::string_view 
 }
 
 // Ignores a key about elections, weights or groups, which has no effect with one server. Returns false for other keys.
-bool configuration::take_about_members(const property_line& one, const std::string& place) {
+bool configuration::take_membership_setting(const property_line& one, const std::string& place) {
   if (!is_about_members(one.key, one.value)) return false;
   if (about_members_.empty()) about_members_ = fmt::format("{}: {}", place, one.key);
   pass_over(one.key);

@@ -58,7 +58,7 @@ class configuration {
   };
 
   std::string take_member(member one);
-  bool take_about_members(const property_line& one, const std::string& place);
+  bool take_membership_setting(const property_line& one, const std::string& place);
   std::string finish_members();
   std::string take_client_port();
   void pass_over(const std::string& key);

@@ -60,7 +60,7 @@ void fault_board::done(fault_id which) {
 fault_injector::fault_injector(std::shared_ptr<backend::fault_board> board) noexcept : board_(std::move(board)) {}
 
 result<fault_id> fault_injector::add(const fault_rule& rule) {
-  if (const char* wrong = backend::fault_rules::complaint(rule)) {
+  if (const char* wrong = backend::fault_rules::why_invalid(rule)) {
     return error(errc::invalid_argument, "add fault", {}, wrong);
   }
   return board_->add(rule);

@@ -33,7 +33,7 @@ bool fits(const fault_rule& rule, const fault_subject& what) {
 
 }  // namespace
 
-const char* fault_rules::complaint(const fault_rule& about) {
+const char* fault_rules::why_invalid(const fault_rule& about) {
   const bool known_point = about.at >= fault_point::any_request && about.at <= fault_point::resumed_session;
   const bool known_action =
       about.action >= fault_action::drop_request && about.action <= fault_action::throttle_request;

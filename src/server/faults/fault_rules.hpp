@@ -27,7 +27,7 @@ class fault_rules {
   };
 
   /// Returns why a rule is invalid, or null if it is valid.
-  [[nodiscard]] static const char* complaint(const fault_rule& about);
+  [[nodiscard]] static const char* why_invalid(const fault_rule& about);
 
   /// Adds a rule, which must be valid.
   fault_id add(const fault_rule& rule);

@@ -20,7 +20,7 @@ void event_log::write(log_level level, std::string_view event, fields with) {
   if (takes(level)) to_(level, line(event, with));
 }
 
-void event_log::warn_seldom(std::string_view event, fields with) {
+void event_log::warn_rate_limited(std::string_view event, fields with) {
   if (!takes(log_level::warning)) return;
   const time_point now = boot_clock::now();
   kind& of = kinds_[line(event, {*with.begin()})];

@@ -36,7 +36,7 @@ class event_log {
   void write(log_level level, std::string_view event, fields with);
   /// Logs a warning that clients can trigger at any rate. At most one warning of each kind is written per second, and
   /// the next one reports how many were suppressed. The kind is the event together with the first field's value.
-  void warn_seldom(std::string_view event, fields with);
+  void warn_rate_limited(std::string_view event, fields with);
   /// Logs the counts of suppressed warnings that have not been reported yet.
   void finish();
 

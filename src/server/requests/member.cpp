@@ -54,7 +54,7 @@ void processor::admit(connection_id which, std::string_view handshake, session_i
   session* to = granted == 0 ? nullptr : sessions_.find(granted);
   // This server may learn of the session later than the server that created it.
   if (granted != 0 && to == nullptr) to = &sessions_.add(granted, timeout, at.now);
-  welcome(*who, *asked, to, timeout, at);
+  send_connect_reply(*who, *asked, to, timeout, at);
 }
 
 }  // namespace zkr::backend

@@ -100,11 +100,11 @@ bool planner::fits_quota(std::string_view path, std::int64_t more_bytes, std::in
   const auto over = exceeded_quota(state_.nodes(), path, more_bytes, more_nodes);
   if (!over) return true;
   if (events_.takes(log_level::warning)) {
-    events_.warn_seldom("quota_exceeded", {{"limit", over->hard ? "hard" : "soft"},
-                                           {"path", over->path},
-                                           {"of", over->of},
-                                           {"used", std::to_string(over->used)},
-                                           {"allowed", std::to_string(over->allowed)}});
+    events_.warn_rate_limited("quota_exceeded", {{"limit", over->hard ? "hard" : "soft"},
+                                                 {"path", over->path},
+                                                 {"of", over->of},
+                                                 {"used", std::to_string(over->used)},
+                                                 {"allowed", std::to_string(over->allowed)}});
   }
   return !over->hard;
 }
@@ -201,7 +201,7 @@ planner::pending& planner::remember(std::string_view path) {
   return overlay_.emplace(std::string(key), std::move(copy)).first->second;
 }
 
-void planner::foresee(const create_record& record) {
+void planner::record_pending(const create_record& record) {
   pending& parent = remember(parent_of(record.path));
   parent.now->creations = record.parent_creations;
   ++parent.now->num_children;
@@ -214,12 +214,12 @@ void planner::foresee(const create_record& record) {
   made.now->acl = &made.own_acl;
 }
 
-void planner::foresee(const remove_record& record) {
+void planner::record_pending(const remove_record& record) {
   --remember(parent_of(record.path)).now->num_children;
   remember(record.path).now.reset();
 }
 
-void planner::foresee(const set_data_record& record) {
+void planner::record_pending(const set_data_record& record) {
   pending& changed = remember(record.path);
   changed.now->version = record.version;
   changed.now->data_bytes = bytes_of(record.data);
@@ -229,7 +229,7 @@ template <typename Record, typename Request>
 operation_record planner::plan_operation(const Request& request) {
   Record record;
   if (const errc code = plan(request, record); code != errc::ok) return error_record{code};
-  foresee(record);
+  record_pending(record);
   return record;
 }
 

@@ -72,10 +72,10 @@ class planner {
   [[nodiscard]] bool fits_quota(std::string_view path, std::int64_t more_bytes, std::int64_t more_nodes) const;
   [[nodiscard]] bool allowed(const facts& at, std::int32_t permission) const noexcept;
   pending& remember(std::string_view path);
-  void foresee(const create_record& record);
-  void foresee(const remove_record& record);
-  void foresee(const set_data_record& record);
-  void foresee(const check_record&) {}
+  void record_pending(const create_record& record);
+  void record_pending(const remove_record& record);
+  void record_pending(const set_data_record& record);
+  void record_pending(const check_record&) {}
   template <typename Record, typename Request>
   operation_record plan_operation(const Request& request);
 

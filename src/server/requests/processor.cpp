@@ -133,7 +133,7 @@ void processor::give_up(connection_id which, std::string_view why) {
 
 void processor::give_up(connection& which, std::string_view why) {
   if (!which.closing && events_.takes(log_level::warning)) {
-    events_.warn_seldom(
+    events_.warn_rate_limited(
         "connection_closed",
         {{"reason", std::string(why)}, {"client", client_of(which.peer)}, {"session", hex(which.last_session)}});
   }
@@ -199,7 +199,7 @@ bool processor::receive(connection_id from, std::string_view frame, instant at) 
   ++found->outstanding;
   ++outstanding_;
   if (found->session == nullptr) {
-    greet(*found, frame, at);
+    handle_connect(*found, frame, at);
   } else {
     serve(*found, frame, at);
   }
@@ -227,7 +227,7 @@ duration processor::negotiated(std::int32_t timeout_ms) const noexcept {
   return std::clamp(std::chrono::milliseconds(timeout_ms), options_.min_session_timeout, options_.max_session_timeout);
 }
 
-void processor::greet(connection& who, std::string_view frame, instant at) {
+void processor::handle_connect(connection& who, std::string_view frame, instant at) {
   const std::optional<wire::connect_request> asked = wire::decode_connect_request(frame);
   if (lags_) who.sees = &behind_->seen();
   // A client that has seen a newer zxid than this server is rejected below, because it would see time run backwards.
@@ -257,11 +257,11 @@ void processor::greet(connection& who, std::string_view frame, instant at) {
     if (to != nullptr) tell("session_resumed", to->id, who.peer);
   }
 
-  welcome(who, *asked, to, timeout, at);
+  send_connect_reply(who, *asked, to, timeout, at);
 }
 
-void processor::welcome(connection& who, const wire::connect_request& asked, session* to, duration timeout,
-                        instant at) {
+void processor::send_connect_reply(connection& who, const wire::connect_request& asked, session* to, duration timeout,
+                                   instant at) {
   wire::connect_reply answer;
   const std::string no_password(16, '\0');
   answer.password = no_password;
@@ -389,7 +389,7 @@ void processor::serve(connection& who, std::string_view frame, instant at) {
 
 void processor::dispatch(call& of) {
   using wire::opcode;
-  if (!may_ask(of)) {
+  if (!meets_sasl_requirement(of)) {
     reply_empty(of, errc::session_closed_require_auth, 0);
     return give_up(of.from, "client has not authenticated");
   }

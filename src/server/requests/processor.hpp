@@ -239,7 +239,7 @@ class processor {
 
   // processor.cpp
   void adopt_state(time_point now);
-  void greet(connection& who, std::string_view frame, instant at);
+  void handle_connect(connection& who, std::string_view frame, instant at);
   void serve(connection& who, std::string_view frame, instant at);
   void dispatch(call& of);
   void reject_unknown(const call& of);
@@ -256,7 +256,8 @@ class processor {
   [[nodiscard]] connection* find(connection_id which) noexcept;
   [[nodiscard]] duration negotiated(std::int32_t timeout_ms) const noexcept;
 
-  void welcome(connection& who, const wire::connect_request& asked, session* to, duration timeout, instant at);
+  void send_connect_reply(connection& who, const wire::connect_request& asked, session* to, duration timeout,
+                          instant at);
   void answer(connection& to, std::string_view reply);  // member.cpp
 
   // replies.cpp
@@ -275,7 +276,7 @@ class processor {
   void who_am_i(call& of);
   void auth(call& of);
   void sasl(call& of);
-  [[nodiscard]] bool may_ask(const call& of) const noexcept;
+  [[nodiscard]] bool meets_sasl_requirement(const call& of) const noexcept;
 
   // writes.cpp
   void create(call& of);

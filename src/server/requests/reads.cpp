@@ -277,7 +277,7 @@ void processor::sasl(call& of) {
   answer(errc::ok, *token);
 }
 
-bool processor::may_ask(const call& of) const noexcept {
+bool processor::meets_sasl_requirement(const call& of) const noexcept {
   if (!options_.require_sasl || of.header.type == wire::opcode::sasl || of.header.type == wire::opcode::auth)
     return true;
   const principals& who = of.from.who;

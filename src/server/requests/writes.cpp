@@ -62,9 +62,9 @@ struct growth {
 bool processor::fits_journal(const call& of, const transaction& what) const {
   if (log_ == nullptr && behind_ == nullptr) return true;
   if (of.frame_bytes + std::visit(growth{}, what.record) <= largest_record_bytes) return true;
-  events_.warn_seldom("write_refused", {{"reason", "too large for the transaction log"},
-                                        {"bytes", std::to_string(of.frame_bytes)},
-                                        {"allowed", std::to_string(largest_record_bytes)}});
+  events_.warn_rate_limited("write_refused", {{"reason", "too large for the transaction log"},
+                                              {"bytes", std::to_string(of.frame_bytes)},
+                                              {"allowed", std::to_string(largest_record_bytes)}});
   return false;
 }
 

@@ -14,7 +14,7 @@ namespace {
 using condition = file_report::condition;
 using visitor = unique_function<void(const transaction&)>;
 
-void spoil(file_report& report, condition how, std::string problem) {
+void mark_bad(file_report& report, condition how, std::string problem) {
   report.state = how;
   report.problem = std::move(problem);
 }
@@ -50,7 +50,7 @@ result<void> read(file& opened, file_report& log, place where, visitor& visit) {
   log_reader entries(opened, log.file.path);
   if (auto failed = entries.start(); !failed) {
     if (where == place::before_others || log.bytes >= log_header_bytes) return failed;
-    spoil(log, condition::torn, failed.error().detail());
+    mark_bad(log, condition::torn, failed.error().detail());
     return {};
   }
   while (true) {
@@ -68,7 +68,7 @@ result<void> read(file& opened, file_report& log, place where, visitor& visit) {
   if (tail->is == log_tail::kind::clean) return {};
   auto end = damage(log.file.path, entries.offset(), tail->problem);
   if (tail->is == log_tail::kind::damaged) return end;
-  spoil(log, tail->is == log_tail::kind::growing ? condition::unfinished : condition::torn, end.detail());
+  mark_bad(log, tail->is == log_tail::kind::growing ? condition::unfinished : condition::torn, end.detail());
   return {};
 }
 
@@ -105,7 +105,7 @@ result<std::vector<file_report>> visit_log(const data_folder& folder, visitor vi
                    "a server has purged this log meanwhile; run the command again");
     }
     if (const auto done = opened ? read(**opened, log, where, visit) : opened.error(); !done) {
-      spoil(log, condition::damaged, done.error().detail());
+      mark_bad(log, condition::damaged, done.error().detail());
     } else if (log.state == condition::torn && where == place::last && may_be_written && may_be_written()) {
       log.state = condition::unfinished;
     }
@@ -130,7 +130,7 @@ result<folder_report> inspect(const data_folder& folder, const writer_probe& may
     if (const auto done = read(folder, snapshot, ends_early); !done) {
       if (was_purged(folder, one.path)) continue;
       const bool is_being_written = &one == &snapshots->back() && ends_early && may_be_written && may_be_written();
-      spoil(snapshot, is_being_written ? condition::unfinished : condition::damaged, done.error().detail());
+      mark_bad(snapshot, is_being_written ? condition::unfinished : condition::damaged, done.error().detail());
     }
     report.snapshots.push_back(std::move(snapshot));
   }
@@ -138,7 +138,7 @@ result<folder_report> inspect(const data_folder& folder, const writer_probe& may
       folder, [](const transaction&) {}, may_be_written);
   if (!logs) return std::move(logs).error();
   report.logs = *std::move(logs);
-  report.start = foresee(folder, report.state, {.may_be_written = may_be_written});
+  report.start = preview_recovery(folder, report.state, {.may_be_written = may_be_written});
   const auto warnings = check_snapshots_aside(folder);
   if (!warnings) report.start = warnings.error();
   if (report.start) report.start->notes.insert(report.start->notes.end(), warnings->begin(), warnings->end());
@@ -146,9 +146,9 @@ result<folder_report> inspect(const data_folder& folder, const writer_probe& may
 }
 
 // A running server creates and purges files during a load, so a load with any finding is repeated if the names have changed.
-result<recovered> foresee(const data_folder& folder, database& into, load_options options) {
+result<recovered> preview_recovery(const data_folder& folder, database& into, load_options options) {
   constexpr int most_attempts = 20;
-  options.at_ends = load_options::ends::foresee;
+  options.at_ends = load_options::ends::dry_run;
   const auto list_names = [&folder] {
     const auto in = [&folder](const std::string& directory) {
       return folder.files().list(directory).value_or(std::vector<std::string>());

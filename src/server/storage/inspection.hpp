@@ -49,7 +49,7 @@ result<folder_report> inspect(const data_folder& folder, const writer_probe& may
 
 /// Loads the state that a starting server would have, and reads only the files that it would read. Like `inspect`, it
 /// works while a server is running, and changes no file. The errors are those of `load`.
-result<recovered> foresee(const data_folder& folder, database& into, load_options options = {});
+result<recovered> preview_recovery(const data_folder& folder, database& into, load_options options = {});
 
 /// Calls `visit` for every transaction in the logs, in file order and regardless of snapshots. The transaction is valid
 /// only during the call. Returns a report for each log. A log that is not sound was read up to the reported position.

@@ -144,7 +144,7 @@ class loader {
   bool is_there() const noexcept { return options_.exactly && into_.last_zxid() == options_.up_to; }
   bool may_be_written() const { return options_.may_be_written && options_.may_be_written(); }
   bool repairs() const noexcept { return options_.at_ends == load_options::ends::repair; }
-  bool reads_over(bool last) const noexcept { return last && options_.at_ends != load_options::ends::keep; }
+  bool tolerates_torn_tail(bool last) const noexcept { return last && options_.at_ends != load_options::ends::keep; }
 
   result<void> replay(const data_file& log, bool last) {
     const auto opened = from_.files().open(log.path, last && repairs() ? open_mode::write : open_mode::read);
@@ -195,20 +195,20 @@ class loader {
     if (!tail) return tail.error();
     if (tail->is == log_tail::kind::clean) return {};
     if (tail->is == log_tail::kind::growing) {
-      if (options_.at_ends == load_options::ends::foresee) return {};
+      if (options_.at_ends == load_options::ends::dry_run) return {};
       return damage(log.path, entries.offset(), tail->problem);
     }
     if (tail->is == log_tail::kind::damaged) {
-      return damage(log.path, entries.offset(), tail->problem + (last ? way_on() : ""));
+      return damage(log.path, entries.offset(), tail->problem + (last ? recovery_advice() : ""));
     }
     // Apache leaves a torn entry at the end of a log and starts a new log. Nothing is lost if that log continues
     // without a gap.
     if (!last || may_be_written()) return {};
-    if (!reads_over(last)) return damage(log.path, entries.offset(), tail->problem);
+    if (!tolerates_torn_tail(last)) return damage(log.path, entries.offset(), tail->problem);
     const auto aside = from_.name_aside(fmt::format("{}.from-byte-{}", log.path, entries.offset()));
     if (!aside) return aside.error();
     if (repairs()) {
-      if (auto failed = move_end(opened, entries.offset(), tail->end, *aside); !failed) return failed;
+      if (auto failed = move_tail_aside(opened, entries.offset(), tail->end, *aside); !failed) return failed;
     }
     report_.notes.push_back(fmt::format("truncated {} bytes at byte {} of {}: {}; the removed bytes are saved in {}",
                                         tail->end - entries.offset(), entries.offset(), log.path, tail->problem,
@@ -217,7 +217,7 @@ class loader {
   }
 
   // No advice may change the folder: the log can hold later transactions, and a server may be writing to it.
-  std::string way_on() const {
+  std::string recovery_advice() const {
     if (may_be_written()) {
       return "; a server may be using this directory, and its memory may hold the only intact copy; change no "
              "file, stop its clients, and save its znodes with zkr export before you stop it";
@@ -231,7 +231,7 @@ class loader {
 
   // Moves the torn end to another file. The copy is on disk before the log is truncated. The zeros after `end`
   // are not copied.
-  result<void> move_end(file& log, std::uint64_t offset, std::uint64_t end, const std::string& to) {
+  result<void> move_tail_aside(file& log, std::uint64_t offset, std::uint64_t end, const std::string& to) {
     const auto copy = from_.make(from_.logs(), to, [&](file& fresh) -> result<void> {
       constexpr std::uint64_t most = std::uint64_t{1} << 20U;
       for (std::uint64_t at = offset; at < end; at += most) {
@@ -249,7 +249,7 @@ class loader {
   // Sets aside trailing logs with an incomplete header. A server lost power while it created them, so they never
   // held a transaction.
   result<void> set_headless_aside(std::vector<data_file>& logs) {
-    while (!logs.empty() && reads_over(true)) {
+    while (!logs.empty() && tolerates_torn_tail(true)) {
       const std::string& path = logs.back().path;
       const auto opened = from_.files().open(path, open_mode::read);
       if (!opened) return opened.error();

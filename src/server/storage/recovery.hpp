@@ -50,10 +50,10 @@ struct load_options {
   enum class ends {
     keep,     ///< A torn last entry is an error.
     repair,   ///< A torn last entry is cut off and saved in a separate file.
-    foresee,  ///< Loaded as with `repair`, but no file is changed.
+    dry_run,  ///< Loaded as with `repair`, but no file is changed.
   };
   ends at_ends = ends::keep;
-  /// For `ends::foresee`. If it returns true, an unfinished newest snapshot or log entry is left out without a note.
+  /// For `ends::dry_run`. If it returns true, an unfinished newest snapshot or log entry is left out without a note.
   writer_probe may_be_written = {};
 };
 

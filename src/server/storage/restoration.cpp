@@ -15,7 +15,7 @@ result<recovered> load_exactly(const data_folder& from, std::int64_t zxid, datab
   load_options options;
   options.up_to = zxid;
   options.exactly = true;
-  return foresee(from, into, options);
+  return preview_recovery(from, into, options);
 }
 
 // Returns the earliest zxid that can be restored. That is the last transaction of which the oldest usable snapshot

@@ -81,7 +81,7 @@ result<recovered> store::recover(database& into) const {
     // can be purged.
     if (auto failed = folder_.remove_leftovers(); !failed) return loaded;
     into = database();
-    const auto foreseen = load(folder_, into, {.at_ends = load_options::ends::foresee});
+    const auto foreseen = load(folder_, into, {.at_ends = load_options::ends::dry_run});
     if (!foreseen) return loaded;
     note = purge_before(*foreseen, into);
     into = database();

@@ -42,10 +42,10 @@ void contender::watch_writes() {
 void contender::watch_writes(std::size_t which) {
   seen_.at(which).reset();
   spectators_.at(which) =
-      client().watch_children("/w", [this, which](const children_change& now) { told_of_writes(which, now); });
+      client().watch_children("/w", [this, which](const children_change& now) { on_writes(which, now); });
 }
 
-void contender::told_of_writes(std::size_t which, const children_change& now) {
+void contender::on_writes(std::size_t which, const children_change& now) {
   if (which == 1 && cancelled_) {
     into().judge().broken("no handler after its subscription",
                           "a subscription's handler was called after the subscription was cancelled");
@@ -156,7 +156,7 @@ bool contender::rewrite() {
 }
 
 // A closing client first waits for accepted work, such as a checkpoint.
-void contender::hurry() {
+void contender::wind_down() {
   if (acquiring_) due_ = std::min(due_, end_of(client_options().close_timeout / 2));
 }
 

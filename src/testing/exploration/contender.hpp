@@ -49,11 +49,11 @@ class contender final : public participant {
   [[nodiscard]] grant_mode mode() const noexcept { return mode_; }
 
  private:
-  void hurry() override;
+  void wind_down() override;
   void excuse() override;
   void answered(std::size_t task, result<grant> outcome);
   void watch_writes(std::size_t which);
-  void told_of_writes(std::size_t which, const children_change& now);
+  void on_writes(std::size_t which, const children_change& now);
 
   const exploration_subject& recipe_;
   subscription observer_;

@@ -4,12 +4,12 @@
 #include <limits>
 
 #include "kit/lock_break.hpp"
-#include "testing/exploration/dice.hpp"
+#include "testing/exploration/random_source.hpp"
 
 namespace zkr::testing {
 
 exploration_schedule with_operator(exploration_schedule drawn) {
-  dice random(~drawn.world.seed);
+  random_source random(~drawn.world.seed);
   const auto timeout = drawn.session_timeout;
   if (random.one_in(2)) drawn.world.first_server_id = 126 + static_cast<std::int32_t>(random.below(122));
   if (random.one_in(4)) {

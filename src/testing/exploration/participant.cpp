@@ -46,7 +46,7 @@ struct wording {
   words operator()(const recipes::session_begun&) const { return {"session_begun"}; }
   words operator()(const recipes::grant_given&) const { return {"grant_given"}; }
   words operator()(const recipes::grant_ended& it) const {
-    return {"grant_ended", recipes::worth_another_try(it.why) ? "lapsed" : "impossible"};
+    return {"grant_ended", recipes::is_retryable_loss(it.why) ? "lapsed" : "impossible"};
   }
   words operator()(const recipes::cancel&) const { return {"cancel"}; }
   words operator()(const recipes::release& it) const {
@@ -146,7 +146,7 @@ bool participant::close() {
   if (!able()) return false;
   closed_ = true;
   client_.close();
-  hurry();
+  wind_down();
   return true;
 }
 

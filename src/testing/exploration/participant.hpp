@@ -72,7 +72,7 @@ class participant {
 
  protected:
   /// Called when its client closes, to bring the deadlines of pending calls forward.
-  virtual void hurry() = 0;
+  virtual void wind_down() = 0;
   /// Called when its process resumes, to move the deadlines that passed during the pause to now.
   virtual void excuse() = 0;
 

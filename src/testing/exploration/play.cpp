@@ -43,16 +43,16 @@ using kind = history_entry::kind;
 class player final : public stage {
  public:
   player(const exploration_subject& recipe, const exploration_schedule& schedule, const exploration_bounds& bounds)
-      : stage(recipe, schedule, bounds), recipe_(recipe), in_peace_(in_peace(schedule)) {}
+      : stage(recipe, schedule, bounds), recipe_(recipe), is_without_faults_(without_faults(schedule)) {}
 
   exploration_run play() {
     for (std::size_t i = 0; i < schedule_.contenders; ++i) add(i);
     here_[0]->client().async_create("/w", {}, {}, [](const result<created>&) {});
-    begin_to_see();
+    start_observing();
     play_steps();
     if (!failed()) (void)until([this] { return operator_.is_done(); }, std::chrono::minutes(2));
     if (!failed() && !operator_.is_done()) judge_.broken("one answer", "zkr break never ended");
-    if (!failed()) calm_down();
+    if (!failed()) end_faults();
     if (!failed() && has_stalls_) everybody_rests();
     if (!failed()) everybody_acquires();
     if (!failed() && schedule_.world.first_sequence == 0) observers_agree();
@@ -113,7 +113,7 @@ class player final : public stage {
     if (has_stalls_ && std::exchange(zxid_, world_.last_zxid()) != zxid_) look_for_znodes();
     if (shared > std::max<std::size_t>(shared_, 1)) ++run_.together;
     shared_ = shared;
-    if (in_peace_ && recipe_.most_watchers > 0) look_for_herds();
+    if (is_without_faults_ && recipe_.most_watchers > 0) look_for_herds();
     if (judge_.held_now(exclusive, shared)) {
       ++run_.overlaps;
       record_.note(kind::overlap, history_entry::nobody, static_cast<std::int64_t>(exclusive + shared));
@@ -140,20 +140,20 @@ class player final : public stage {
   }
 
   /// Whether no contender gives up and nothing fails. Otherwise, abandoned watches would be mistaken for a herd.
-  [[nodiscard]] static bool in_peace(const exploration_schedule& schedule) {
+  [[nodiscard]] static bool without_faults(const exploration_schedule& schedule) {
     return schedule.breaks.empty() && std::all_of(schedule.steps.begin(), schedule.steps.end(), [](const step& one) {
              const bool stays = one.kind == step_kind::acquire && one.span == duration::zero();
              return stays || one.kind == step_kind::release || one.kind == step_kind::write;
            });
   }
 
-  void begin_to_see() {
+  void start_observing() {
     here_[0]->observe();
     if (schedule_.spectator) here_[0]->watch_writes();
   }
 
   void begin_again(std::size_t number) override {
-    if (number == 0) begin_to_see();
+    if (number == 0) start_observing();
     (void)here_[number]->acquire({}, mode_of(number));
   }
 
@@ -281,7 +281,7 @@ class player final : public stage {
   }
 
   const exploration_subject& recipe_;
-  const bool in_peace_;
+  const bool is_without_faults_;
   const bool has_stalls_ = follower_stalls::occur_in(schedule_);
   std::int64_t zxid_ = 0;        ///< The last zxid at the previous check.
   std::size_t expirations_ = 0;  ///< The number of session expiries at the previous check.

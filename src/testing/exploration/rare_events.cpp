@@ -5,7 +5,7 @@
 #include <numeric>
 #include <utility>
 
-#include "testing/exploration/dice.hpp"
+#include "testing/exploration/random_source.hpp"
 #include "testing/exploration/words.hpp"
 #include "testing/sim_process.hpp"
 #include "zkrecipes/tree.hpp"
@@ -121,7 +121,7 @@ bulk_loads::bulk_loads(const exploration_schedule& schedule, simulation& world, 
 
 // The sizes go up to the limits of docs/design/core.md.
 void bulk_loads::draw_sizes() {
-  dice random(schedule_.world.seed ^ 0xb01dU);
+  random_source random(schedule_.world.seed ^ 0xb01dU);
   const auto within = [&](duration span) { return std::min(largest_bulk_znode, bytes_within(schedule_.world, span)); };
   const auto timeout = schedule_.session_timeout;
   if (random.one_in(2)) {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "server/requests/profile.hpp"
-#include "testing/exploration/dice.hpp"
+#include "testing/exploration/random_source.hpp"
 #include "zkrecipes/testing/exploration.hpp"
 
 namespace zkr::testing {
@@ -16,7 +16,7 @@ using std::chrono::seconds;
 /// Adds episodes of step_kind::stall_follower or step_kind::hold_write, and an ensemble for them.
 class stall_author {
  public:
-  stall_author(dice& random, exploration_schedule& into)
+  stall_author(random_source& random, exploration_schedule& into)
       : random_(random), into_(into), timeout_(into.session_timeout) {}
 
   void write(step_kind kind, duration at) {
@@ -124,7 +124,7 @@ class stall_author {
     return end;
   }
 
-  dice& random_;
+  random_source& random_;
   exploration_schedule& into_;
   const duration timeout_;
 };
@@ -176,7 +176,7 @@ class event_author {
     };
     auto all = all_rare_events();
     std::erase_if(all, [&](step_kind one) { return one > step_kind::rewrite && !is_allowed(one); });
-    dice own(random_.below(std::uint64_t{1} << 32U));
+    random_source own(random_.below(std::uint64_t{1} << 32U));
     for (;;) {
       const auto kind = all[own.below(all.size())];
       if (is_allowed(kind)) return kind;
@@ -189,10 +189,10 @@ class event_author {
     const auto after = random_.until(random_.one_in(2) ? 4 * into_.world.most_latency : duration(seconds(1)));
     return some_step() + after;
   }
-  std::size_t somebody() { return random_.one_in(2) ? step::holder : random_.below(into_.contenders); }
+  std::size_t holder_or_any() { return random_.one_in(2) ? step::holder : random_.below(into_.contenders); }
 
   /// Adds steps after an event, so that the contenders keep working even if it comes at the end of the schedule.
-  void go_on_after(duration at) {
+  void add_steps_after(duration at) {
     constexpr std::array kinds = {step_kind::acquire, step_kind::acquire, step_kind::release, step_kind::write};
     for (auto left = random_.below(10); left > 0; --left) {
       at += random_.of_any_size(timeout_);
@@ -209,14 +209,14 @@ class event_author {
       case step_kind::quota:
         one.span = random_.until(2 * timeout_);
         one.count = random_.below(4);
-        go_on_after(one.at);
+        add_steps_after(one.at);
         break;
       case step_kind::fail_login:
         into_.world.users = {{"contender", "secret"}};
         one.count = random_.one_in(3) ? 1 : 0;
         [[fallthrough]];
       case step_kind::drop_replies:
-        one.whom = somebody();
+        one.whom = holder_or_any();
         one.span = random_.one_in(2) ? random_.until(2 * timeout_) : 9 * timeout_ / 2 + random_.until(timeout_);
         into_.steps.push_back(one);
         return;
@@ -233,7 +233,7 @@ class event_author {
       default: return;
     }
     into_.steps.push_back(one);
-    go_on_after(one.at + one.span);
+    add_steps_after(one.at + one.span);
   }
 
   /// The network gets a bandwidth and a steady latency, and the contenders fill it.
@@ -247,7 +247,7 @@ class event_author {
     world.least_latency = world.most_latency * 3 / 4;
     for (auto left = 1 + random_.below(3); left > 0; --left) {
       into_.steps.push_back(
-          {.at = some_time(), .kind = step_kind::load, .whom = somebody(), .count = random_.below(4) % 3});
+          {.at = some_time(), .kind = step_kind::load, .whom = holder_or_any(), .count = random_.below(4) % 3});
     }
   }
 
@@ -256,7 +256,7 @@ class event_author {
     auto& world = into_.world;
     world.least_latency = simulation_options().least_latency;
     world.most_latency = simulation_options().most_latency;
-    one.whom = somebody();
+    one.whom = holder_or_any();
     one.span = random_.until(3 * timeout_);
     one.count = random_.below(3);
     if (one.kind == step_kind::slow_handshakes) {
@@ -279,13 +279,13 @@ class event_author {
       }
     }
     into_.steps.push_back(one);
-    go_on_after(one.at);
+    add_steps_after(one.at);
   }
 
   void throttle() {
     for (auto left = 2 + random_.below(12); left > 0; --left) {
       const auto at = random_.one_in(6) ? duration::zero() : std::max(duration::zero(), some_step() - milliseconds(1));
-      const auto whom = somebody();
+      const auto whom = holder_or_any();
       into_.steps.push_back({.at = at, .kind = step_kind::throttle, .whom = whom, .count = random_.below(8)});
     }
   }
@@ -322,7 +322,7 @@ class event_author {
       one.offset = size / 2 + random_.until(size);
       if (random_.one_in(2)) one.offset = -one.offset;
       into_.steps.push_back(one);
-      go_on_after(one.at);
+      add_steps_after(one.at);
       if (kind == step_kind::host_clock || servers == 1 || random_.one_in(3)) continue;
       const auto at = one.at + random_.until(one.span + duration(1));
       into_.steps.push_back(
@@ -344,10 +344,10 @@ class event_author {
     const std::size_t to_the_largest = random_.one_in(5) ? std::size_t{1} << 31U : 0;
     into_.steps.push_back(
         {.at = closed_at + seconds(1), .kind = step_kind::age_versions, .count = to_the_largest + random_.below(5)});
-    go_on_after(delay);
+    add_steps_after(delay);
   }
 
-  dice random_;
+  random_source random_;
   exploration_schedule& into_;
   const duration timeout_;
   std::vector<duration> moments_ = {duration::zero()};  ///< When the ordinary steps happen.

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "testing/exploration/dice.hpp"
 #include "testing/exploration/operator.hpp"
+#include "testing/exploration/random_source.hpp"
 #include "testing/exploration/rare_schedule.hpp"
 #include "zkrecipes/testing/exploration.hpp"
 
@@ -13,7 +13,7 @@ namespace {
 using std::chrono::milliseconds;
 
 /// Whether this seed gets a schedule with coinciding faults.
-[[nodiscard]] constexpr bool has_meeting_faults(std::uint64_t seed) noexcept { return seed % 8 == 5; }
+[[nodiscard]] constexpr bool has_coinciding_faults(std::uint64_t seed) noexcept { return seed % 8 == 5; }
 
 using std::chrono::seconds;
 
@@ -22,11 +22,12 @@ constexpr duration moment = milliseconds(8);
 
 class author {
  public:
-  author(dice& random, exploration_schedule& into) : random_(random), into_(into), timeout_(into.session_timeout) {}
+  author(random_source& random, exploration_schedule& into)
+      : random_(random), into_(into), timeout_(into.session_timeout) {}
 
   void write() {
     for (std::size_t i = 0; i < into_.contenders; ++i) add(random_.until(milliseconds(300)), step_kind::acquire, i);
-    if (random_.one_in(32)) return in_peace();
+    if (random_.one_in(32)) return without_faults();
     const auto profile = random_.below(4);
     auto at = duration(seconds(1)) + random_.until(seconds(1));
     for (int i = 0; i < 3; ++i) {
@@ -40,27 +41,29 @@ class author {
   void add(duration at, step_kind kind, std::size_t whom, duration span = {}, std::size_t count = 0) {
     into_.steps.push_back({.at = at, .kind = kind, .whom = whom, .span = span, .count = count});
   }
-  std::size_t anybody() { return random_.below(into_.contenders); }
-  std::size_t somebody() { return random_.one_in(2) ? step::holder : anybody(); }
-  [[nodiscard]] duration patience() const { return static_cast<int>(into_.world.sync_limit) * into_.world.tick_time; }
+  std::size_t any_contender() { return random_.below(into_.contenders); }
+  std::size_t holder_or_any() { return random_.one_in(2) ? step::holder : any_contender(); }
+  [[nodiscard]] duration sync_timeout() const {
+    return static_cast<int>(into_.world.sync_limit) * into_.world.tick_time;
+  }
 
   /// Adds a random step that causes a transaction.
   void some_traffic(duration at) {
     switch (random_.below(8)) {
       case 0: return add(at, step_kind::release, step::holder);
-      case 1: return add(at, step_kind::withdraw, anybody());
+      case 1: return add(at, step_kind::withdraw, any_contender());
       case 2:
-      case 3: return add(at, step_kind::acquire, anybody());
-      default: return add(at, step_kind::write, random_.one_in(4) ? anybody() : step::holder);
+      case 3: return add(at, step_kind::acquire, any_contender());
+      default: return add(at, step_kind::write, random_.one_in(4) ? any_contender() : step::holder);
     }
   }
 
   /// A schedule without faults, which checks the cost of a handoff.
-  void in_peace() {
+  void without_faults() {
     auto at = duration(seconds(2));
     for (int i = 0; i < 12; ++i) {
       add(at + random_.until(milliseconds(200)), step_kind::release, step::holder);
-      const auto next = anybody();  // drawn separately, because the evaluation order of arguments is unspecified
+      const auto next = any_contender();  // drawn separately, because the evaluation order of arguments is unspecified
       add(at + random_.until(milliseconds(200)), step_kind::acquire, next);
       at += milliseconds(200);
     }
@@ -71,7 +74,7 @@ class author {
   duration ends_together(duration begin) {
     const auto length = timeout_ / 2 + random_.until(timeout_ * 3 / 4);
     const auto end = begin + length;
-    const auto who = somebody();
+    const auto who = holder_or_any();
     const std::array parts = {std::pair(step_kind::stall_server, step::leader),
                               std::pair(step_kind::stall_server, step::home),
                               std::pair(step_kind::cut_servers, step::home), std::pair(step_kind::cut, who),
@@ -94,13 +97,13 @@ class author {
   /// stalls before it would have stepped down, and resumes when the new leader may have expired sessions.
   duration deposed_leader(duration begin) {
     const auto tick = into_.world.tick_time;
-    const auto goes_on = begin + patience() + timeout_ + random_.until(tick + tick / 2);
+    const auto goes_on = begin + sync_timeout() + timeout_ + random_.until(tick + tick / 2);
     const auto last = goes_on + timeout_;
     for (std::size_t i = 0; i < into_.contenders; ++i) {
       if (!random_.one_in(4)) add(begin - random_.until(timeout_), step_kind::strand, i, last - begin);
     }
     add(begin, step_kind::isolate_server, step::leader, last - begin);
-    const auto stops = begin + patience() - tick + random_.until(2 * tick);
+    const auto stops = begin + sync_timeout() - tick + random_.until(2 * tick);
     add(stops, step_kind::stall_server, step::leader, goes_on - stops);
     for (auto left = random_.below(6); left > 0; --left) some_traffic(begin + random_.until(goes_on - begin));
     return last;
@@ -113,7 +116,7 @@ class author {
     for (std::size_t i = 0; i < into_.world.servers; ++i) {
       if (random_.one_in(2)) add(begin, step_kind::lag_server, i, length, 10 + random_.below(400));
     }
-    const auto who = somebody();
+    const auto who = holder_or_any();
     auto at = begin;
     const auto count = 4 + random_.below(8);
     for (std::size_t i = 0; i < count; ++i) {
@@ -128,14 +131,14 @@ class author {
     return begin + length;
   }
 
-  dice& random_;
+  random_source& random_;
   exploration_schedule& into_;
   const duration timeout_;
 };
 
 /// Fills a schedule for three servers with coinciding faults. Only several faults at once put a lease to the test, and
 /// a random schedule rarely times them right. The session timeout T is only a few ticks, where lease rules differ most.
-void draw_meeting_faults(dice& random, exploration_schedule& into) {
+void draw_coinciding_faults(random_source& random, exploration_schedule& into) {
   into.world.servers = 3;
   // A lease needs many messages within T.
   into.world.most_latency = milliseconds(2 + static_cast<int>(random.below(8)));
@@ -174,7 +177,7 @@ constexpr std::array faults_outside = {
     kind_weight{step_kind::wipe, 1},
 };
 
-step draw_step(dice& random, const exploration_schedule& in, step_kind kind, duration at) {
+step draw_step(random_source& random, const exploration_schedule& in, step_kind kind, duration at) {
   step one{.at = at, .kind = kind, .whom = random.below(in.contenders)};
   if (is_of_server(kind)) {
     one.whom = random.below(in.world.servers);
@@ -230,7 +233,7 @@ exploration_schedule draw_with_tick(std::uint64_t seed, const schedule_limits& w
     return within.rare_events.empty() ? drawn : with_rare_events(std::move(drawn), within.rare_events);
   }
   const duration length = 24 * tick;
-  dice random(seed);
+  random_source random(seed);
   exploration_schedule drawn;
   drawn.world.tick_time = tick;
   drawn.session_timeout = 8 * tick;
@@ -265,8 +268,8 @@ exploration_schedule draw_with_tick(std::uint64_t seed, const schedule_limits& w
   if (drawn.world.servers > 1) std::for_each(faults_of_servers.begin(), faults_of_servers.end(), maybe);
   if (drawn.where == regime::outside) std::for_each(faults_outside.begin(), faults_outside.end(), maybe);
 
-  if (has_meeting_faults(seed) && within.servers == 0 && within.most_steps == 0) {
-    draw_meeting_faults(random, drawn);
+  if (has_coinciding_faults(seed) && within.servers == 0 && within.most_steps == 0) {
+    draw_coinciding_faults(random, drawn);
     return in_order(std::move(drawn), seed);
   }
   for (std::size_t i = 0; i < drawn.contenders; ++i) {
@@ -292,7 +295,8 @@ exploration_schedule draw_schedule(std::uint64_t seed, const schedule_limits& wi
 exploration_schedule draw_long_schedule(std::uint64_t seed, const schedule_limits& within) {
   // An ordinary session has eight ticks, and one with coinciding faults has two to four.
   constexpr std::array ticks = {milliseconds(3750), milliseconds(5000), milliseconds(7500)};
-  const auto tick = has_meeting_faults(seed) ? milliseconds(15'000) : ticks.at(dice(seed).below(ticks.size()));
+  const auto tick =
+      has_coinciding_faults(seed) ? milliseconds(15'000) : ticks.at(random_source(seed).below(ticks.size()));
   auto drawn = draw_with_tick(seed, within, tick);
   // A session of two ticks allows no fast clock (docs/design/leases.md). The 20 ms in S hide that only if the tick is short.
   if (drawn.session_timeout < exploration_bounds().least_ticks * tick) {

@@ -89,14 +89,14 @@ duration stage::timeouts(double how_many) const {
 
 duration stage::recovery() const {
   if (schedule_.world.servers == 1) return timeouts(bounds_.recovery_timeouts);
-  const auto patience = static_cast<int>(schedule_.world.sync_limit + 1) * schedule_.world.tick_time;
-  return timeouts(bounds_.recovery_timeouts) + patience + bounds_.election;
+  const auto sync_timeout = static_cast<int>(schedule_.world.sync_limit + 1) * schedule_.world.tick_time;
+  return timeouts(bounds_.recovery_timeouts) + sync_timeout + bounds_.election;
 }
 
 void stage::add(std::size_t number) {
   if (all_.size() <= number) all_.resize(number + 1);
   auto& place = all_[number];
-  if (place) graves_.push_back(std::move(place));
+  if (place) dead_participants_.push_back(std::move(place));
   place = enter(number);
   world_.step_clock(place->process(), clock_offsets_[number]);
 }
@@ -278,7 +278,7 @@ void stage::pass_session_on(const lasting& crash) {
   found->second.process->crash();
 }
 
-void stage::calm_down() {
+void stage::end_faults() {
   constexpr auto never = std::size_t{1} << 40;
   for (const auto& one : all_) {
     world_.lose_next_request(one->process(), never);

@@ -55,7 +55,7 @@ class stage {
   void add(std::size_t number);
   void play_steps();
   /// Ends all faults, and waits until rare events excuse no holder any more.
-  void calm_down();
+  void end_faults();
   /// After all clients have closed, checks that every call completes and that none of the recipe's znodes remain.
   void clean_up(const std::vector<std::string>& own_nodes);
   /// Runs the simulation. Returns true if `condition` became true within `limit`, without a violation.
@@ -88,7 +88,7 @@ class stage {
   simulation world_;
   recorder record_{world_, judge_, schedule_};
   exploration_run run_;
-  /// A server whose lag has ended still applies what it had queued until this time. calm_down() sets it.
+  /// A server whose lag has ended still applies what it had queued until this time. end_faults() sets it.
   time_point caught_up_;
 
  private:
@@ -124,7 +124,7 @@ class stage {
   std::map<const participant*, std::size_t> cuts_;   ///< The number of partitions in effect.
   std::map<std::size_t, duration> clock_offsets_;    ///< Keyed by participant number.
   std::map<std::size_t, predecessor> predecessors_;  ///< Keyed by the index of the crash step.
-  std::vector<std::unique_ptr<participant>> graves_;
+  std::vector<std::unique_ptr<participant>> dead_participants_;
   std::vector<std::unique_ptr<participant>> all_;
 };
 

@@ -34,7 +34,7 @@ class worker final : public participant {
     bool stoppable;
   };
 
-  void hurry() override;
+  void wind_down() override;
   void excuse() override;
   std::function<void(errc)> begins(std::string_view what);
 
@@ -94,7 +94,7 @@ bool worker::withdraw() {
 }
 
 /// A closing client waits for accepted work, for half of its `close_timeout`.
-void worker::hurry() {
+void worker::wind_down() {
   for (auto& one : calls_) one.due = std::min(one.due, end_of(client_options().close_timeout / 2));
 }
 
@@ -128,7 +128,7 @@ class work_player final : public stage {
     for (std::size_t i = 0; i < schedule_.contenders; ++i) add(i);
     for (std::size_t i = 0; i < schedule_.contenders; ++i) begin_again(i);
     play_steps();
-    if (!failed()) calm_down();
+    if (!failed()) end_faults();
     if (!failed()) settle();
     if (!failed()) close_all();
     return finish_run();

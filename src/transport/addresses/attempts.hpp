@@ -51,11 +51,11 @@ class attempts {
   }
 
   /// A server has stalled behind what may be a load balancer. For T/4, four of five attempts are brief.
-  void hurry(time_point now, duration timeout) noexcept {
-    if (!in_a_hurry(now)) hurried_attempts_ = 0;
-    hurry_ends_ = now + timeout / 4;
+  void begin_fast_retries(time_point now, duration timeout) noexcept {
+    if (!retries_fast(now)) fast_attempts_ = 0;
+    fast_retries_end_ = now + timeout / 4;
   }
-  [[nodiscard]] bool in_a_hurry(time_point now) const noexcept { return now < hurry_ends_; }
+  [[nodiscard]] bool retries_fast(time_point now) const noexcept { return now < fast_retries_end_; }
 
   /// Whether each address has had an attempt since the last pause.
   [[nodiscard]] bool has_finished_round(const situation& at) const noexcept { return tried_ >= at.servers; }
@@ -68,7 +68,7 @@ class attempts {
     const bool awaits_election = turned_away && at.has_lease();
     if (!has_finished_round(at) && !awaits_election) return duration::zero();
     tried_ = 0;
-    if (in_a_hurry(at.now)) return std::max(last_began_ + at.timeout / 80, at.now) - at.now;
+    if (retries_fast(at.now)) return std::max(last_began_ + at.timeout / 80, at.now) - at.now;
     const auto least = std::clamp<duration>(at.timeout / 60, std::chrono::milliseconds(10), std::chrono::seconds(1));
     auto most = at.timeout / 6;
     if (at.has_lease()) most = std::min({at.timeout / 20, 3 * least, (at.lease_ends - at.now - at.timeout / 10) / 6});
@@ -83,9 +83,9 @@ class attempts {
     last_began_ = at.now;
     const auto least = std::max(at.timeout / 20, 4 * took_);
     if (at.was_denied) return std::min(longest_, least);
-    if (at.has_lease() || in_a_hurry(at.now)) {
+    if (at.has_lease() || retries_fast(at.now)) {
       const auto usual = limit_of_holder(at.now - std::max(since_, last_loss_), at.timeout);
-      const bool is_brief = in_a_hurry(at.now) && ++hurried_attempts_ % 5 != 0;
+      const bool is_brief = retries_fast(at.now) && ++fast_attempts_ % 5 != 0;
       return std::min(longest_, is_brief ? std::clamp(4 * fastest_, at.timeout / 80, usual) : usual);
     }
     if (at.now >= at.session_ends) return longest_;
@@ -107,8 +107,8 @@ class attempts {
   time_point since_ = time_point::min();
   time_point last_loss_ = time_point::min();
   time_point last_began_ = time_point::min();
-  time_point hurry_ends_ = time_point::min();
-  std::size_t hurried_attempts_ = 0;
+  time_point fast_retries_end_ = time_point::min();
+  std::size_t fast_attempts_ = 0;
 };
 
 }  // namespace zkr::transport

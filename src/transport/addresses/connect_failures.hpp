@@ -56,7 +56,7 @@ class connect_failures {
 
   /// Returns "ADDRESS: REASON" for the attempt that got furthest, and for the newest of several such attempts. A failed
   /// lookup follows it.
-  [[nodiscard]] std::string most_telling() const {
+  [[nodiscard]] std::string most_informative() const {
     const auto best = furthest();
     auto text =
         best == latest_.end() ? std::string() : host_and_port(best->at.ip, best->at.port) + ": " + best->why.text;

@@ -47,10 +47,10 @@ struct ClaimElectionMachine : ::testing::Test {
   std::shared_ptr<claim_register> claims = std::make_shared<claim_register>();
   machine_script m{make(options())};
 
-  std::unique_ptr<machine> make(claim_election_options with, claim_patience patience = claim_patience::wait) {
+  std::unique_ptr<machine> make(claim_election_options with, campaign_mode patience = campaign_mode::wait) {
     return std::make_unique<claim_election_machine>(std::move(with), patience, claims);
   }
-  void restart(claim_patience patience = claim_patience::wait) { m.restart(make(options(), patience)); }
+  void restart(campaign_mode patience = campaign_mode::wait) { m.restart(make(options(), patience)); }
 
   void looking() { EXPECT_EQ(m.tell(start{}), look); }
   void following() {
@@ -123,7 +123,7 @@ struct ClaimElectionMachine : ::testing::Test {
 TEST_F(ClaimElectionMachine, idle_start_reads_epoch_and_node_in_one_flight) { looking(); }
 
 TEST_F(ClaimElectionMachine, idle_once_reads_without_a_watch) {
-  restart(claim_patience::once);
+  restart(campaign_mode::try_once);
   EXPECT_EQ(m.tell(start{}), (lines{"read /epoch", "read /c"}));
 }
 
@@ -148,7 +148,7 @@ TEST_F(ClaimElectionMachine, idle_ignores_sessions_before_the_start) {
 TEST_F(ClaimElectionMachine, looking_at_a_leader_follows) { following(); }
 
 TEST_F(ClaimElectionMachine, looking_once_at_a_leader_ends_with_its_name) {
-  restart(claim_patience::once);
+  restart(campaign_mode::try_once);
   m.tell(start{});
   m.answer("read /epoch", epoch("4", 3));
   EXPECT_EQ(m.answer("read /c", leader()), (lines{"emit 1 400 'other'", "finish"}));
@@ -380,7 +380,7 @@ TEST_F(ClaimElectionMachine, settling_another_leads_follows) {
 }
 
 TEST_F(ClaimElectionMachine, settling_once_another_leads_ends_with_its_name) {
-  restart(claim_patience::once);
+  restart(campaign_mode::try_once);
   m.tell(start{});
   m.answer("read /epoch", epoch("4", 3));
   m.answer("read /c", errc::no_node);

@@ -2,10 +2,10 @@
 
 #include <gmock/gmock.h>
 
-#include "recipes/common/fence_machine.hpp"
+#include "recipes/common/write_barrier_machine.hpp"
 #include "recipes/support/machine_script.hpp"
 
-// The table in CACHE.md, by one-shot watches, and that in fence_machine.hpp.
+// The table in CACHE.md, by one-shot watches, and that in write_barrier_machine.hpp.
 namespace zkr::recipes::testing {
 namespace cache_machine_test {
 
@@ -380,7 +380,7 @@ TEST_F(CacheMachine, shows_a_tree_that_never_rests_every_so_many_replies) {
 // ---- the fence ------------------------------------------------------------------------------------------------------
 
 TEST(FenceMachine, asks_until_it_is_answered) {
-  machine_script m(std::make_unique<fence_machine>("/n"));
+  machine_script m(std::make_unique<write_barrier_machine>("/n"));
   EXPECT_EQ(m.tell(start{}), (lines{"fence /n"}));
   EXPECT_EQ(m.answer("fence", errc::connection_loss), (lines{"fence /n"}));
   EXPECT_EQ(m.tell(session_over{}), lines{});
@@ -390,13 +390,13 @@ TEST(FenceMachine, asks_until_it_is_answered) {
 }
 
 TEST(FenceMachine, fails_where_it_is_refused_or_given_up) {
-  machine_script m(std::make_unique<fence_machine>("/n"));
+  machine_script m(std::make_unique<write_barrier_machine>("/n"));
   m.tell(start{});
   EXPECT_EQ(m.answer("fence", errc::not_read_only), (lines{"emit failed not_read_only", "finish"}));
-  m.restart(std::make_unique<fence_machine>("/n"));
+  m.restart(std::make_unique<write_barrier_machine>("/n"));
   m.tell(start{});
   EXPECT_EQ(m.tell(cancel{errc::timed_out}), (lines{"emit failed timed_out", "finish"}));
-  m.restart(std::make_unique<fence_machine>("/n"));
+  m.restart(std::make_unique<write_barrier_machine>("/n"));
   EXPECT_EQ(m.tell(shut_down{}), (lines{"emit failed closed", "finish"}));
 }
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "recipes/claim_election/claim_election_machine.hpp"
-#include "recipes/leader_election/ranked_machine.hpp"
+#include "recipes/leader_election/candidate_machine.hpp"
 #include "recipes/mutex/mutex_queue.hpp"
 #include "recipes/semaphore/semaphore_machine.hpp"
 #include "recipes/shared_mutex/shared_mutex_queue.hpp"
@@ -69,12 +69,12 @@ class campaign_world {
 };
 
 std::unique_ptr<machine> leader_machine(std::string path) {
-  return std::make_unique<ranked_machine>(leader_election_options{.path = std::move(path), .id = "me"});
+  return std::make_unique<candidate_machine>(leader_election_options{.path = std::move(path), .id = "me"});
 }
-std::unique_ptr<machine> mutex_machine(std::string path, queue_patience patience) {
+std::unique_ptr<machine> mutex_machine(std::string path, wait_mode patience) {
   auto queue = mutex_queue({.path = std::move(path), .id = "me"});
-  queue.patience = patience;
-  return std::make_unique<queue_machine>(std::move(queue));
+  queue.if_blocked = patience;
+  return std::make_unique<contender_machine>(std::move(queue));
 }
 
 std::unique_ptr<machine> shared_lock(lock_mode mode) {
@@ -83,7 +83,7 @@ std::unique_ptr<machine> shared_lock(lock_mode mode) {
 }
 
 std::unique_ptr<machine> semaphore_machine_of(std::int32_t permits, std::int32_t count = 1,
-                                              queue_patience patience = queue_patience::wait) {
+                                              wait_mode patience = wait_mode::wait) {
   return std::make_unique<semaphore_machine>(semaphore_options{.path = "/e", .permits = permits, .id = "me"}, count,
                                              patience);
 }
@@ -111,7 +111,7 @@ class leader_campaign final : public queue_campaign {
 
 class mutex_acquisition final : public queue_campaign {
  public:
-  mutex_acquisition() : queue_campaign(mutex_machine("/e", queue_patience::wait), {"_c_x-lock-", "_c_y-lock-"}) {}
+  mutex_acquisition() : queue_campaign(mutex_machine("/e", wait_mode::wait), {"_c_x-lock-", "_c_y-lock-"}) {}
 };
 
 /// Lists only after its create, and reads release marks.
@@ -124,7 +124,7 @@ class mutex_in_a_crowd final : public queue_campaign {
     auto queue = mutex_queue({.path = "/e", .id = "me"});
     queue.marks_from = 0;
     queue.local = std::make_shared<local_queues>();
-    return std::make_unique<queue_machine>(std::move(queue));
+    return std::make_unique<contender_machine>(std::move(queue));
   }
 };
 
@@ -185,20 +185,20 @@ class lonely_leader_campaign final : public campaign_world {
 
 class mutex_trial final : public campaign_world {
  public:
-  mutex_trial() { candidate = world.add_machine(client, mutex_machine("/a/e", queue_patience::once)); }
+  mutex_trial() { candidate = world.add_machine(client, mutex_machine("/a/e", wait_mode::try_once)); }
 };
 
 class semaphore_trial final : public campaign_world {
  public:
   semaphore_trial() {
     world.permits = 1;
-    candidate = world.add_machine(client, semaphore_machine_of(1, 1, queue_patience::once));
+    candidate = world.add_machine(client, semaphore_machine_of(1, 1, wait_mode::try_once));
   }
 };
 
 class claim_campaign : public campaign_world {
  public:
-  explicit claim_campaign(claim_patience patience = claim_patience::wait) {
+  explicit claim_campaign(campaign_mode patience = campaign_mode::wait) {
     world.growing = "/k/e";
     candidate = world.add_machine(client, std::make_unique<claim_election_machine>(
                                               claim_election_options{.path = "/k/c", .id = "me", .epoch_path = "/k/e"},
@@ -218,7 +218,7 @@ class contested_claim_campaign final : public claim_campaign {
 
 class once_claim_campaign final : public claim_campaign {
  public:
-  once_claim_campaign() : claim_campaign(claim_patience::once) {}
+  once_claim_campaign() : claim_campaign(campaign_mode::try_once) {}
 };
 
 using campaign = beginning<campaign_world>;
@@ -439,7 +439,7 @@ TEST(ElectionsAtRandom, mutex_has_one_holder_at_a_time) {
   for (std::uint64_t seed = 1; seed <= seeds && !::testing::Test::HasFailure(); ++seed) {
     std::mt19937_64 patient(seed);
     play(seed, false, [&patient](machine_world& world, int client) {
-      const auto patience = patient() % 4 == 0 ? queue_patience::once : queue_patience::wait;
+      const auto patience = patient() % 4 == 0 ? wait_mode::try_once : wait_mode::wait;
       return world.add_machine(client, mutex_machine("/e", patience));
     });
   }
@@ -449,7 +449,7 @@ TEST(ElectionsAtRandom, shared_mutex_has_one_writer_or_many_readers) {
   for (std::uint64_t seed = 1; seed <= seeds && !::testing::Test::HasFailure(); ++seed) {
     std::mt19937_64 mode(seed);
     play(seed, false, [&mode](machine_world& world, int client) {
-      world.sharing = reader_marker;
+      world.sharing = reader_pattern;
       return world.add_machine(client, shared_lock(mode() % 3 == 0 ? lock_mode::exclusive : lock_mode::shared));
     });
   }
@@ -459,7 +459,7 @@ TEST(ElectionsAtRandom, shared_mutex_has_one_writer_or_many_readers_though_write
   for (std::uint64_t seed = 1; seed <= seeds && !::testing::Test::HasFailure(); ++seed) {
     std::mt19937_64 mode(seed);
     const auto add = [&mode](machine_world& world, int client) {
-      world.sharing = reader_marker;
+      world.sharing = reader_pattern;
       return world.add_machine(client, shared_lock(mode() % 2 == 0 ? lock_mode::exclusive : lock_mode::shared));
     };
     const auto downgrade = [](machine_world& world, int player) {
@@ -474,7 +474,7 @@ TEST(ElectionsAtRandom, semaphore_has_no_more_holders_than_permits) {
     std::mt19937_64 random(seed);
     play(seed, false, [&random](machine_world& world, int client) {
       world.permits = 3;
-      const auto patience = random() % 4 == 0 ? queue_patience::once : queue_patience::wait;
+      const auto patience = random() % 4 == 0 ? wait_mode::try_once : wait_mode::wait;
       const auto count = static_cast<std::int32_t>(random() % 3 + 1);
       const int player = world.add_machine(client, semaphore_machine_of(3, count, patience));
       world.weights[player] = count;
@@ -506,7 +506,7 @@ TEST(ElectionsAtRandom, claim_election_has_one_leader_at_a_time) {
       world.growing = "/e";
       return world.add_machine(client, std::make_unique<claim_election_machine>(
                                            claim_election_options{.path = "/c", .id = "one", .epoch_path = "/e"},
-                                           claim_patience::wait, claims));
+                                           campaign_mode::wait, claims));
     });
   }
 }
@@ -520,7 +520,7 @@ TEST(ElectionsAtRandom, permits_stay_counted_where_somebody_removes_the_locks_no
     world.permits = 1;
     for (const auto* path : {"/s", "/s/locks", "/s/leases"}) world.server.put(path, "");
     for (int i = 0; i < 2; ++i) {
-      auto one = std::make_unique<semaphore_machine>(semaphore_options{.path = "/s"}, 1, queue_patience::wait);
+      auto one = std::make_unique<semaphore_machine>(semaphore_options{.path = "/s"}, 1, wait_mode::wait);
       world.start_machine(world.add_machine(world.add_client(), std::move(one)));
     }
     for (std::uint64_t i = 0; i < seed % 8; ++i) world.step();

@@ -199,7 +199,7 @@ TEST_F(RegistrationMachine, judging_another_sessions_node_is_never_taken_over_wi
 
 TEST_F(RegistrationMachine, judging_gives_way) {
   judging();
-  EXPECT_EQ(m.message(registration_machine::give_way{error(errc::node_exists)}),
+  EXPECT_EQ(m.message(registration_machine::yield_to_rival{error(errc::node_exists)}),
             (lines{"emit failed node_exists", "finish"}));
 }
 

@@ -1,4 +1,4 @@
-#include "recipes/common/queue/survey_machine.hpp"
+#include "recipes/common/contenders/survey_machine.hpp"
 
 #include "recipes/support/machine_script.hpp"
 

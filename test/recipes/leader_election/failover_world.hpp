@@ -38,12 +38,13 @@ struct candidate {
 };
 
 /// Has the name of a candidate of release 0.8.0, and takes its turn from a watch event without watching its own znode.
-class old_candidate final : public recipes::queue_machine {
+class old_candidate final : public recipes::contender_machine {
  public:
-  explicit old_candidate(const leader_election_options& options) : queue_machine(recipes::election_queue(options)) {}
+  explicit old_candidate(const leader_election_options& options)
+      : contender_machine(recipes::election_queue(options)) {}
 
  private:
-  [[nodiscard]] std::string own_marker() const override {
+  [[nodiscard]] std::string name_suffix() const override {
     return "id" + recipes::candidate_key(settings().id) + "-p0-latch-";
   }
 };
@@ -76,7 +77,7 @@ struct failover_world {
     auto& who = connect(std::move(id));
     auto queue = recipes::election_queue(who.options);
     queue.is_election = false;
-    return join_as(who, std::make_unique<recipes::queue_machine>(std::move(queue)));
+    return join_as(who, std::make_unique<recipes::contender_machine>(std::move(queue)));
   }
   candidate& join_as_old(std::string id) {
     auto& who = connect(std::move(id));

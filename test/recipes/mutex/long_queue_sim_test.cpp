@@ -8,7 +8,7 @@
 #include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/testing/simulation.hpp"
 
-// The release marks of long queues: see recipes/common/queue/PROTOCOL.md.
+// The release marks of long queues: see recipes/common/contenders/PROTOCOL.md.
 namespace zkr::testing::long_queue_sim_test {
 namespace {
 

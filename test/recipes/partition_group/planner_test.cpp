@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <set>
 
-#include "testing/exploration/dice.hpp"
+#include "testing/exploration/random_source.hpp"
 
 namespace zkr::recipes::partitions::planner_test {
 namespace {
@@ -45,7 +45,7 @@ struct changing_group {
     }
   }
 
-  zkr::testing::dice random;
+  zkr::testing::random_source random;
   group_config config;
   int zones;
   int weights;

@@ -9,7 +9,7 @@
 
 #include "recipes/scheduled_job/job_history.hpp"
 #include "recipes/scheduled_job/job_start.hpp"
-#include "testing/exploration/dice.hpp"
+#include "testing/exploration/random_source.hpp"
 #include "zkrecipes/testing/simulation.hpp"
 
 namespace zkr::testing::job_calls {
@@ -190,7 +190,7 @@ class scenario {
     });
   }
 
-  dice random_;
+  random_source random_;
   simulation world_;
   const fleet fleet_;
   std::map<std::string, int>& seen_;

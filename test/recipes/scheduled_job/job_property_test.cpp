@@ -9,7 +9,7 @@
 
 #include "recipes/scheduled_job/debian_cron.hpp"
 #include "recipes/scheduled_job/job_history.hpp"
-#include "testing/exploration/dice.hpp"
+#include "testing/exploration/random_source.hpp"
 #include "zkrecipes/testing/simulation.hpp"
 
 namespace zkr::testing::job_property {
@@ -212,7 +212,7 @@ class scenario {
     }
   }
 
-  dice random_;
+  random_source random_;
   simulation world_;
   const time_point zero_;
   std::map<std::string, int>& seen_;

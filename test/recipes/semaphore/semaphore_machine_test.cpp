@@ -5,7 +5,7 @@
 #include "recipes/support/machine_script.hpp"
 
 // The table of recipes/semaphore/PROTOCOL.md, a test a row (or a few rows of one kind), named by its state. What the lock's
-// contender does by itself is queue_machine_test's.
+// contender does by itself is in contender_machine_test.cpp.
 namespace zkr::recipes::testing {
 namespace semaphore_machine_test {
 
@@ -33,7 +33,7 @@ struct SemaphoreMachine : ::testing::Test {
   static constexpr tag first_create = 3;
 
   static std::unique_ptr<machine> make(std::int32_t permits = 2, std::int32_t count = 1,
-                                       queue_patience patience = queue_patience::wait) {
+                                       wait_mode patience = wait_mode::wait) {
     return std::make_unique<semaphore_machine>(semaphore_options{.path = "/s", .permits = permits, .id = "me"}, count,
                                                patience);
   }
@@ -110,7 +110,7 @@ TEST_F(SemaphoreMachine, idle_start_lines_up_for_the_lock) {
   EXPECT_EQ(m.tell(start{}), lining_up);
   m.restart(make(10, 3));
   EXPECT_EQ(m.tell(start{}).front(), "create /s/locks/_c_u1-3of10-lock- ephemeral_sequential 'me'");
-  m.restart(make(10, 3, queue_patience::once));
+  m.restart(make(10, 3, wait_mode::try_once));
   EXPECT_EQ(m.tell(start{}).front(), "create /s/locks/_c_u1-lock- ephemeral_sequential 'me'");
 }
 
@@ -166,7 +166,7 @@ TEST_F(SemaphoreMachine, queueing_failure_of_the_lock_ends_with_its_error) {
 }
 
 TEST_F(SemaphoreMachine, queueing_once_with_permits_for_all_before_us_takes) {
-  m.restart(make(2, 1, queue_patience::once));
+  m.restart(make(2, 1, wait_mode::try_once));
   queueing();
   m.answer("create", made(lock, 60));
   EXPECT_THAT(m.answer("list", names({"_c_u1-1of2-lock-0000000007", "_c_x-lock-0000000003"})),
@@ -174,7 +174,7 @@ TEST_F(SemaphoreMachine, queueing_once_with_permits_for_all_before_us_takes) {
 }
 
 TEST_F(SemaphoreMachine, queueing_once_and_in_line_behind_another_says_so) {
-  m.restart(make(1, 1, queue_patience::once));
+  m.restart(make(1, 1, wait_mode::try_once));
   queueing();
   m.answer("create", made(lock, 60));
   EXPECT_EQ(m.answer("list", names({"_c_u1-1of2-lock-0000000007", "_c_x-lock-0000000003"})), lines{"list /s/locks"});
@@ -388,7 +388,7 @@ TEST_F(SemaphoreMachine, listing_lost_is_repeated_and_refused_fails) {
 }
 
 TEST_F(SemaphoreMachine, listing_once_and_all_taken_says_so_and_removes_its_nodes) {
-  m.restart(make(2, 1, queue_patience::once));
+  m.restart(make(2, 1, wait_mode::try_once));
   listing();
   EXPECT_EQ(m.answer("list", names({first, second, lease})),
             (lines{"emit 1 0 ''", "remove " + lease_path + " -1", give_lock_back[0], give_lock_back[1]}));
@@ -542,7 +542,7 @@ TEST_F(SemaphoreMachine, takes_acls_from_the_options) {
                                                                   .id = "me",
                                                                   .acl = {{perms::all, "auth", "of-node"}},
                                                                   .parent_acl = {{perms::all, "auth", "of-parent"}}},
-                                                1, queue_patience::wait));
+                                                1, wait_mode::wait));
   EXPECT_THAT(m.tell(start{}).front(), ::testing::EndsWith(" acl of-node"));
   EXPECT_THAT(m.answer("create", errc::no_node), ::testing::Contains("create /s/locks persistent '' acl of-parent"));
   m.answer("create /s/locks/_c", made(lock, 60));

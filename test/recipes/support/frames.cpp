@@ -1,8 +1,8 @@
 #include "recipes/support/frames.hpp"
 
 #include "client/commit_call.hpp"
-#include "client/fence.hpp"
 #include "client/request_rules.hpp"
+#include "client/write_barrier.hpp"
 #include "wire/codec.hpp"
 
 namespace zkr::recipes::testing {
@@ -40,7 +40,7 @@ struct framer {
     return frame(wire::set_data_request{.path = it.path, .data = it.data, .version = it.version});
   }
   std::string operator()(const remove_node& it) const { return frame(wire::remove_request{it.path, it.version}); }
-  std::string operator()(const fence& it) const { return (*this)(commit{detail::fence_transaction(it.path)}); }
+  std::string operator()(const fence& it) const { return (*this)(commit{detail::write_barrier_transaction(it.path)}); }
   std::string operator()(const commit& it) const {
     const auto call = call_of(it);
     return frame(call.encode());
@@ -132,7 +132,7 @@ result<reply_value> decoded(const operation& asked, const received& answer) {
   const auto& body = reply.body;
   const auto code = code_of(body);
   if (std::holds_alternative<fence>(asked)) {
-    return detail::settles(code) ? result<reply_value>(reply_value()) : result<reply_value>(error(code));
+    return detail::is_barrier_committed(code) ? result<reply_value>(reply_value()) : result<reply_value>(error(code));
   }
   if (code != errc::ok) {
     auto why = error(code).set_sent(outcome::not_applied);

@@ -40,7 +40,7 @@ class machine_script {
     machine_->on(what, with_, out);
     return noted(out);
   }
-  /// The same for what the glue tells.
+  /// The same for a message from driver::tell().
   lines message(const std::any& what) {
     actions out;
     machine_->on_message(what, with_, out);

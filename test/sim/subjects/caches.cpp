@@ -4,7 +4,7 @@
 #include "sim/subjects/crew.hpp"
 #include "sim/subjects/freshness_referee.hpp"
 #include "sim/subjects/subjects.hpp"
-#include "testing/exploration/dice.hpp"
+#include "testing/exploration/random_source.hpp"
 #include "zkrecipes/recipes/node_cache.hpp"
 #include "zkrecipes/recipes/tree_cache.hpp"
 
@@ -214,7 +214,7 @@ class cache_work final : public exploration_work {
   }
 
   const simulation& world_;
-  dice random_;
+  random_source random_;
   crew<reader<Kind>> all_;
   freshness_referee freshness_{world_, Kind::dependent_reads, [this](std::string what) { stale(std::move(what)); }};
   freshness_referee neighbours_{world_, whole_tree::dependent_reads,

@@ -1,6 +1,6 @@
 #include <algorithm>
 
-#include "recipes/common/queue/locking.hpp"
+#include "recipes/common/contenders/locking.hpp"
 #include "recipes/mutex/mutex_queue.hpp"
 #include "sim/subjects/subjects.hpp"
 #include "zkrecipes/path.hpp"
@@ -45,7 +45,7 @@ void request_revocation(const operations& client, grant& held) {
 }
 
 /// Starts several acquisitions on one client, which then share listings. The first to end cancels the others.
-void acquire_first_of(unsigned count, const operations& client, const recipes::queue_settings& queue,
+void acquire_first_of(unsigned count, const operations& client, const recipes::contender_settings& queue,
                       handler<held_lock> done, const call_options& wait) {
   struct race {
     handler<held_lock> done;

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "recipes/common/queue/queue_machine.hpp"
+#include "recipes/common/contenders/contender_machine.hpp"
 #include "sim/subjects/subjects.hpp"
 #include "zkrecipes/recipes/kit/helpers.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
@@ -16,10 +16,10 @@ constexpr const char* home_made_path = "/h";
 constexpr const char* home_made_pattern = "lock_request";
 
 /// An application's own election, which has no lease. It ends when its znode is first, and leaves that znode to the caller.
-class home_made_election final : public recipes::queue_machine {
+class home_made_election final : public recipes::contender_machine {
  public:
   explicit home_made_election(const std::string& id)
-      : queue_machine({.recipe = "home_made", .path = home_made_path, .id = id, .markers = {home_made_pattern}}) {}
+      : contender_machine({.recipe = "home_made", .path = home_made_path, .id = id, .patterns = {home_made_pattern}}) {}
 
  private:
   void on_turn() override { succeed({.what = 1, .text = own_->path}); }

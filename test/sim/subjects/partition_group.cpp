@@ -5,7 +5,7 @@
 
 #include "sim/subjects/crew.hpp"
 #include "sim/subjects/subjects.hpp"
-#include "testing/exploration/dice.hpp"
+#include "testing/exploration/random_source.hpp"
 #include "zkrecipes/recipes/partition_map.hpp"
 
 namespace zkr::testing {
@@ -279,7 +279,7 @@ class partition_work final : public exploration_work {
   }
 
   const simulation& world_;
-  dice random_;
+  random_source random_;
   const regime where_;
   const int standbys_;
   std::int64_t checkpoints_ = 0;

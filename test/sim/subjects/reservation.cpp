@@ -1,12 +1,12 @@
 #include <algorithm>
 #include <array>
 
-#include "recipes/common/queue/locking.hpp"
-#include "recipes/common/queue/reservation_name.hpp"
+#include "recipes/common/contenders/locking.hpp"
+#include "recipes/common/contenders/reservation_name.hpp"
 #include "recipes/mutex/mutex_queue.hpp"
 #include "sim/subjects/crew.hpp"
 #include "sim/subjects/subjects.hpp"
-#include "testing/exploration/dice.hpp"
+#include "testing/exploration/random_source.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::testing {
@@ -194,7 +194,7 @@ class reservation_work final : public exploration_work {
   }
 
   const simulation& world_;
-  dice random_;
+  random_source random_;
   const bool is_inside_;
   const bool has_right_clocks_;
   bool is_calm_ = false;

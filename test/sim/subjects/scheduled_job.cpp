@@ -7,7 +7,7 @@
 #include "recipes/scheduled_job/job_plan.hpp"
 #include "sim/subjects/crew.hpp"
 #include "sim/subjects/subjects.hpp"
-#include "testing/exploration/dice.hpp"
+#include "testing/exploration/random_source.hpp"
 #include "zkrecipes/recipes/kit/helpers.hpp"
 
 namespace zkr::testing {
@@ -219,7 +219,7 @@ class job_work final : public exploration_work {
 
   const simulation& world_;
   const regime where_;
-  dice random_;
+  random_source random_;
   const bool has_broken_host_;
   time_limit max_clock_skew_;
   bool is_server_clock_wrong_ = false;

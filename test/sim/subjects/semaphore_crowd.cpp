@@ -2,7 +2,7 @@
 
 #include "sim/subjects/crew.hpp"
 #include "sim/subjects/subjects.hpp"
-#include "testing/exploration/dice.hpp"
+#include "testing/exploration/random_source.hpp"
 #include "zkrecipes/recipes/semaphore.hpp"
 
 namespace zkr::testing {
@@ -99,7 +99,7 @@ class work final : public exploration_work {
     pool_of(one).async_try_acquire(one.at.call<maybe<permit>>("try", then), wait, draw_count());
   }
 
-  dice random_;
+  random_source random_;
   const regime where_;
   const bool has_crowded_client_;
   crew<user_process> all_;

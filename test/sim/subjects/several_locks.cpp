@@ -3,7 +3,7 @@
 
 #include "sim/subjects/crew.hpp"
 #include "sim/subjects/subjects.hpp"
-#include "testing/exploration/dice.hpp"
+#include "testing/exploration/random_source.hpp"
 #include "zkrecipes/recipes/multi_lock.hpp"
 
 namespace zkr::testing {
@@ -103,7 +103,7 @@ class multi_lock_work final : public exploration_work {
                           wait);
   }
 
-  dice random_;
+  random_source random_;
   holders holders_;
   crew<locker> all_;
 };
@@ -178,7 +178,7 @@ class cohort_work final : public exploration_work {
                            wait);
   }
 
-  dice random_;
+  random_source random_;
   holders holders_;
   crew<cohort> all_;
 };

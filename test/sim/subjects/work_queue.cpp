@@ -5,8 +5,8 @@
 
 #include "sim/subjects/crew.hpp"
 #include "sim/subjects/subjects.hpp"
-#include "testing/exploration/dice.hpp"
 #include "testing/exploration/quota_keeper.hpp"
+#include "testing/exploration/random_source.hpp"
 
 namespace zkr::testing {
 namespace {
@@ -292,7 +292,7 @@ class work_queue_work final : public exploration_work {
 
   const simulation& world_;
   const std::size_t objects_;  ///< The work_queue objects of each process, which all act at once.
-  dice random_;
+  random_source random_;
   const regime where_;
   const bool in_peace_;
   const bool may_be_half_deleted_;

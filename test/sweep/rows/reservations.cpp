@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "recipes/common/queue/reservation_name.hpp"
+#include "recipes/common/contenders/reservation_name.hpp"
 #include "sweep/rows/rows.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 

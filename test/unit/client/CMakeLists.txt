@@ -14,7 +14,7 @@ zkr_add_test(
   refusal_test.cpp
   root_audit_test.cpp
   server_follower_test.cpp
-  session_course_test.cpp
+  session_manager_test.cpp
   session_machine_test.cpp
   session_ticket_test.cpp
   stall_rule_test.cpp

@@ -43,8 +43,8 @@ void check_one_end(bool writes, progress reached, std::array<errc, 3> ends) {
     if (end == errc::cancelled) at.calls.fail(one, end);
     if (end == errc::session_lost) at.calls.fail_all(end, {});
     if (end == errc::timed_out) {
-      at.out.reach(alarm::deadline);
-      at.calls.on_deadline_alarm();
+      at.out.reach(core_timer::deadline);
+      at.calls.on_deadline_timer();
     }
     at.reply(left.id, errc::no_node);
   }
@@ -105,8 +105,8 @@ TEST(call_pipeline, retries_a_throttled_request_only_on_its_connection) {
     at.calls.add_own_later(one);
     EXPECT_FALSE(at.calls.has_to_send());
     if (reconnects) ++at.out.session.connection;
-    at.out.reach(alarm::retry);
-    at.calls.on_retry_alarm();
+    at.out.reach(core_timer::retry);
+    at.calls.on_retry_timer();
     EXPECT_EQ(at.send_all().empty(), reconnects);
   }
 }

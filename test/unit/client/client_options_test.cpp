@@ -184,7 +184,7 @@ TEST(client_options_durations, the_longest_can_be_added_to_any_time) {
                       .loss_timeout = std::chrono::hours::max(),
                       .close_timeout = duration::max()};
   EXPECT_TRUE(made.validate());
-  detail::settle(made);
+  detail::normalize(made);
   for (const duration one : {made.operation_timeout, *made.handshake_timeout, *made.loss_timeout, made.close_timeout}) {
     EXPECT_GT(one, 24h * 365);
     EXPECT_GT(boot_clock::now() + one, boot_clock::now());

@@ -89,7 +89,7 @@ TEST(lease_keeper, tells_a_holder_that_its_session_has_proved_too_short) {
   EXPECT_EQ(at.clock.out.reported, std::vector{errc::invalid_argument});
 
   at.clock.at = at.keeper.cell()->valid_until.load();
-  at.keeper.on_loss_alarm();
+  at.keeper.on_loss_timer();
   at.clock.run_posted();
   EXPECT_EQ(at.watcher->ended, std::vector{errc::ownership_lost});
   EXPECT_NE(at.watcher->last_message.find("tickTime of 6s"), std::string::npos) << at.watcher->last_message;

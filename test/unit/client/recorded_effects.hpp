@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "client/calls/reply.hpp"
-#include "client/session/session_course.hpp"
+#include "client/session/session_manager.hpp"
 
 namespace zkr::detail {
 
@@ -18,7 +18,7 @@ struct recorded_effects final : session_effects, observer {
   std::vector<std::shared_ptr<call>> sent_later;
   std::vector<error> failures;
   std::vector<errc> reported;
-  std::map<alarm, time_point> alarms;
+  std::map<core_timer, time_point> timers;
   std::vector<task> posted;
   std::string steps;  ///< One word for each effect on the transport or the session.
   task after_close;
@@ -36,9 +36,9 @@ struct recorded_effects final : session_effects, observer {
   }
   std::string take_steps() { return std::exchange(steps, {}); }
   /// Moves the time to an alarm, and clears the alarm.
-  void reach(alarm which) {
-    at = alarms.at(which);
-    alarms.erase(which);
+  void reach(core_timer which) {
+    at = timers.at(which);
+    timers.erase(which);
   }
   /// Ends the oldest request of the part.
   void answer(errc code, const wire::reply& body = {}) {
@@ -61,12 +61,12 @@ struct recorded_effects final : session_effects, observer {
   void send_again_later(std::shared_ptr<call> one) override { sent_later.push_back(std::move(one)); }
   void call_failed(const std::shared_ptr<call>&, error why) override { failures.push_back(std::move(why)); }
   void give_up_session(errc) override { steps += "give_up "; }
-  void set_alarm(alarm which, time_point due) override {
-    alarms.erase(which);
-    if (due != no_deadline) alarms[which] = due;
+  void set_timer(core_timer which, time_point due) override {
+    timers.erase(which);
+    if (due != no_deadline) timers[which] = due;
   }
-  void set_alarm_by(alarm which, time_point due) override {
-    if (!alarms.contains(which) || due < alarms[which]) set_alarm(which, due);
+  void set_timer_by(core_timer which, time_point due) override {
+    if (!timers.contains(which) || due < timers[which]) set_timer(which, due);
   }
   void run_on(const std::shared_ptr<strand>&, task work) override { posted.push_back(std::move(work)); }
   void post(lane, task work) override { posted.push_back(std::move(work)); }

@@ -17,7 +17,9 @@ class reluctant : public transport::transport {
   reluctant(zkr::transport::sink& told, scheduler& clock, errc refusal, int refusals)
       : told_(told), clock_(clock), refusal_(refusal), left_(refusals) {}
 
-  [[nodiscard]] zkr::transport::capabilities what_it_can() const noexcept override { return {.resends_auth = true}; }
+  [[nodiscard]] zkr::transport::capabilities supported_features() const noexcept override {
+    return {.resends_auth = true};
+  }
   result<void> open() override {
     clock_.post([this] { connect(); });
     return {};

@@ -69,8 +69,8 @@ TEST_F(registered_watches, a_poll_finds_a_withheld_event) {
   watch();
   for (int i = 0; i < 4; ++i) {
     EXPECT_TRUE(out.sent.empty());
-    out.reach(alarm::watch_poll);
-    watches.on_poll_alarm();
+    out.reach(core_timer::watch_poll);
+    watches.on_poll_timer();
   }
   out.answer(errc::no_node);
   EXPECT_EQ(delivered(), events{watch_event_type::removed});
@@ -88,7 +88,7 @@ TEST_F(registered_watches, a_watch_without_an_owner_is_removed_and_destroyed_out
   for (const bool at_once : {true, false}) {
     watch();
     owner = std::make_shared<int>();
-    at_once ? watches.clean_up("/a") : watches.on_cleanup_alarm(false);
+    at_once ? watches.clean_up("/a") : watches.on_cleanup_timer(false);
     EXPECT_EQ(out.sent.at(0)->type, wire::opcode::remove_watches);
     out.answer(errc::ok);
     EXPECT_EQ(captured.use_count(), 2);

@@ -18,7 +18,7 @@ class c_transport_session : public transport_test {};
 
 TEST_F(c_transport_session, can_do_what_it_says) {
   tested = made(sink);
-  const auto can = tested->what_it_can();
+  const auto can = tested->supported_features();
   EXPECT_TRUE(can.rearms_watches && can.resends_auth && can.can_leave_server);
   EXPECT_FALSE(can.persistent_watches || can.tls || can.sasl || can.multi_read || can.exact_zxid ||
                can.times_handshake);

@@ -20,7 +20,7 @@ TEST(native_session, few_requests_leave_at_once_and_many_together) {
   connections hears;
   const auto tested = std::make_shared<native_session>(
       transport_options{.hosts = "127.0.0.1:2181", .chroot = {}, .session_timeout = 12s}, hears,
-      surroundings{.clock = clock, .connect = [&](const auto&) { return wire; }, .random = [] { return 0U; }});
+      session_environment{.clock = clock, .connect = [&](const auto&) { return wire; }, .random = [] { return 0U; }});
   ASSERT_TRUE(tested->open());
   clock.run_for(1ms);
   ASSERT_EQ(wire->writes.size(), 1U) << "the handshake";
@@ -73,7 +73,8 @@ struct handlers_that_submit : ::testing::Test {
   std::uint64_t id = 0;
   std::shared_ptr<native_session> tested = std::make_shared<native_session>(
       transport_options{.hosts = "127.0.0.1:2181", .chroot = {}, .session_timeout = 12s}, hears,
-      surroundings{.clock = clock, .connect = [this](const auto&) { return stream; }, .random = [] { return 0U; }});
+      session_environment{
+          .clock = clock, .connect = [this](const auto&) { return stream; }, .random = [] { return 0U; }});
 };
 
 TEST_F(handlers_that_submit, wait_for_nothing_where_they_are_few) {
@@ -124,7 +125,7 @@ TEST(native_session, connects_only_after_open_even_if_the_list_was_replaced) {
   };
   const auto tested = std::make_shared<native_session>(
       transport_options{.hosts = "127.0.0.1:1", .chroot = {}, .session_timeout = 60s}, hears,
-      surroundings{.clock = clock, .connect = connect, .random = [] { return 0U; }});
+      session_environment{.clock = clock, .connect = connect, .random = [] { return 0U; }});
   ASSERT_TRUE(tested->set_servers("127.0.0.1:2"));
   clock.run_for(1ms);
   EXPECT_EQ(hears.made, 0U);
@@ -144,7 +145,7 @@ TEST(native_session, new_servers_are_tried_at_once_also_in_a_pause) {
   };
   const auto tested = std::make_shared<native_session>(
       transport_options{.hosts = "127.0.0.1:1", .chroot = {}, .session_timeout = 60s}, all,
-      surroundings{.clock = clock, .connect = connect, .random = [] { return 0U; }});
+      session_environment{.clock = clock, .connect = connect, .random = [] { return 0U; }});
   ASSERT_TRUE(tested->open());
   clock.run_for(10s);
   const auto refused = streams.size();
@@ -168,7 +169,7 @@ struct second_server {
     };
     tested = std::make_shared<native_session>(
         transport_options{.hosts = "127.0.0.1:1,127.0.0.1:2", .chroot = {}, .session_timeout = 12s}, hears,
-        surroundings{
+        session_environment{
             .clock = clock, .connect = connect, .names = {.arrange = [](auto&) {}}, .random = [] { return 0U; }});
     EXPECT_TRUE(tested->open());
     clock.run_for(1ms);
@@ -225,7 +226,7 @@ TEST(native_session, leaves_a_server_that_was_removed_during_the_authentication)
   const auto tested = std::make_shared<native_session>(
       transport_options{
           .hosts = "127.0.0.1:1", .chroot = {}, .session_timeout = 12s, .login = login_options{"bob", "secret"}},
-      hears, surroundings{.clock = clock, .connect = connect, .random = [] { return 0U; }});
+      hears, session_environment{.clock = clock, .connect = connect, .random = [] { return 0U; }});
   ASSERT_TRUE(tested->open());
   clock.run_for(1ms);
   const auto first = streams.front();
@@ -257,11 +258,12 @@ TEST(native_session, fails_at_once_if_no_name_exists_whatever_addresses_it_knows
     };
     transport_options options{.hosts = "zk1", .chroot = {}, .session_timeout = 12s};
     if (!is_first) options.known_addresses = {{"127.0.0.1", default_port, "zk1"}};
-    const auto tested = std::make_shared<native_session>(options, hears,
-                                                         surroundings{.clock = clock,
-                                                                      .connect = [&](const auto&) { return stream; },
-                                                                      .random = [] { return 0U; },
-                                                                      .start_lookups = start_lookups});
+    const auto tested =
+        std::make_shared<native_session>(options, hears,
+                                         session_environment{.clock = clock,
+                                                             .connect = [&](const auto&) { return stream; },
+                                                             .random = [] { return 0U; },
+                                                             .start_lookups = start_lookups});
     ASSERT_TRUE(tested->open());
     clock.run_for(1ms);
     EXPECT_EQ(hears.open_failure, errc::resolve_failed);
@@ -294,7 +296,8 @@ struct three_names : ::testing::Test {
     };
     sessions.push_back(std::make_shared<native_session>(
         options, hears,
-        surroundings{.clock = clock, .connect = connect, .random = [] { return 0U; }, .start_lookups = start_lookups}));
+        session_environment{
+            .clock = clock, .connect = connect, .random = [] { return 0U; }, .start_lookups = start_lookups}));
     EXPECT_TRUE(sessions.back()->open());
     clock.run_for(1ms);
     return *sessions.back();

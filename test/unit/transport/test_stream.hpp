@@ -34,7 +34,7 @@ class test_stream final : public wire::stream {
     if (during_next_write) std::exchange(during_next_write, {})();
     return {bytes.size(), false};
   }
-  [[nodiscard]] wire::ending why_over() const override { return ending; }
+  [[nodiscard]] wire::ending end_reason() const override { return ending; }
   void close() override { readable_ = nullptr; }
 
   void reply(std::int32_t xid, const wire::reply& body) {

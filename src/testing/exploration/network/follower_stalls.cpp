@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "testing/exploration/dice.hpp"
+#include "testing/exploration/random_source.hpp"
 #include "testing/sim_held_write.hpp"
 
 namespace zkr::testing {
@@ -23,7 +23,7 @@ bool follower_stalls::start(std::size_t place, participant& whom) {
   const auto server = whom.process().server().value_or(0) % world_.server_count();
   const auto followed = ensemble_->member(server).followed();
   const auto how = one.count % ways;
-  if (how != paused && ensemble_->member(server).doing() != sim_member::role::following) return false;
+  if (how != paused && ensemble_->member(server).current_role() != sim_member::role::following) return false;
   if (how == paused) world_.pause_server(server);
   if (how == to_leader || how == both_ways) ensemble_->wires().stall(server, followed);
   if (how == from_leader || how == both_ways) ensemble_->wires().stall(followed, server);
@@ -34,7 +34,7 @@ bool follower_stalls::start(std::size_t place, participant& whom) {
 void follower_stalls::hold_write(std::size_t place, participant& whom) {
   const auto& one = schedule_.steps[place];
   // Shrinking changes the index of a step, but not its time.
-  dice random(schedule_.world.seed + static_cast<std::uint64_t>(one.at.count()));
+  random_source random(schedule_.world.seed + static_cast<std::uint64_t>(one.at.count()));
   held_write_options options{.skip = one.count, .steered = !random.one_in(6)};
   if (random.one_in(3)) options.release_after = random.below(1 + random.below(4));
   if (schedule_.world.observers != 0 && !random.one_in(4)) {

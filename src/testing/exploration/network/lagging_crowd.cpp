@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "testing/exploration/dice.hpp"
+#include "testing/exploration/random_source.hpp"
 
 namespace zkr::testing {
 namespace {
@@ -15,7 +15,7 @@ constexpr int burst_waves = 3;
 constexpr duration wave_period = milliseconds(50);
 constexpr duration burst_period = milliseconds(400);
 
-void draw_burst(dice& random, exploration_schedule& into, duration begin) {
+void draw_burst(random_source& random, exploration_schedule& into, duration begin) {
   const auto add = [&](duration from, duration within, step one) {
     one.at = from + random.until(within);
     into.steps.push_back(one);
@@ -45,7 +45,7 @@ void draw_burst(dice& random, exploration_schedule& into, duration begin) {
 }  // namespace
 
 exploration_schedule with_lagging_crowd(exploration_schedule drawn, const schedule_limits& within) {
-  dice random(drawn.world.seed ^ 0x1a66c20dU);
+  random_source random(drawn.world.seed ^ 0x1a66c20dU);
   auto& world = drawn.world;
   if (within.servers == 0) world.servers = std::max<std::size_t>(world.servers, 3);
   if (within.contenders == 0) drawn.contenders = 6 + random.below(3);

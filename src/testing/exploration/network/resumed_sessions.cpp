@@ -2,13 +2,13 @@
 
 #include <algorithm>
 
-#include "testing/exploration/dice.hpp"
+#include "testing/exploration/random_source.hpp"
 
 namespace zkr::testing {
 
 exploration_schedule with_resumed_sessions(exploration_schedule drawn) {
   using std::chrono::milliseconds;
-  dice random(drawn.world.seed ^ 0x71c4e7U);
+  random_source random(drawn.world.seed ^ 0x71c4e7U);
   auto& world = drawn.world;
   auto& steps = drawn.steps;
   // The lease must be able to outlast an election and a short timeout.

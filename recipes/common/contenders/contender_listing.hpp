@@ -1,0 +1,33 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "zkrecipes/recipes/kit/sequence.hpp"
+
+namespace zkr::recipes {
+
+/// A contender of a kind that is known, but that the recipe's patterns do not name. Its client may not wait for ours.
+struct foreign_contender : contender {
+  std::string_view pattern;
+};
+
+/// The children of a lock or an election.
+struct contender_listing {
+  std::vector<contender> ordered;          ///< All contenders, oldest first. The foreign ones are among them.
+  std::vector<foreign_contender> foreign;  ///< In no particular order.
+  std::vector<contender> unknown;          ///< The other children whose names end in a sequence number.
+  std::vector<std::string> pause = {};     ///< The flag and the record of a pause. Only sort_election() finds them.
+  bool has_leases = false;                 ///< A child has the name of the directory of a semaphore's leases.
+};
+
+/// Sorts the children of a queue whose own contenders have these `patterns`.
+/// @param is_reader  Whether to leave out foreign readers, which do not block a reader.
+[[nodiscard]] contender_listing sort_queue(const std::vector<std::string>& names,
+                                           const std::vector<std::string>& patterns, bool is_reader = false);
+/// Like sort_queue(), but the flag of a pause is no contender. A lock on the same path waits for it.
+[[nodiscard]] contender_listing sort_election(const std::vector<std::string>& names,
+                                              const std::vector<std::string>& patterns);
+
+}  // namespace zkr::recipes

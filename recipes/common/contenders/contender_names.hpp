@@ -1,0 +1,41 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "recipes/common/contenders/lock_patterns.hpp"
+
+// Recognizes the contenders for locks, permits and leaderships by their paths.
+namespace zkr::recipes::contender_names {
+
+/// Whether the name ends like a contender's. Such a znode is protected from deletion, but causes no finding and no metric
+/// unless is_in_a_queue() also holds.
+[[nodiscard]] bool may_be_contender(std::string_view path);
+/// Whether the whole name has the form that zkrecipes, Curator, kazoo or the Go client gives to a contender.
+[[nodiscard]] bool is_in_a_queue(std::string_view path);
+/// Returns the sequence number of a name of that form, and nothing for similar names, such as "clock-0000000001".
+[[nodiscard]] std::optional<std::int32_t> contender_number(std::string_view name);
+[[nodiscard]] bool has_pattern(std::string_view path, std::string_view pattern);
+[[nodiscard]] bool is_reader(std::string_view path);
+/// Whether the contender belongs to kazoo. Such a holder does not stop when its znode becomes unreadable, and such a waiter
+/// would never learn that an unreadable znode was deleted.
+[[nodiscard]] bool belongs_to_kazoo(std::string_view path);
+/// The `own_lock_pattern` of a contender, or an empty string.
+[[nodiscard]] std::string_view own_pattern_of(std::string_view path);
+/// Returns `patterns`, followed by the other own patterns that occur in `names`.
+[[nodiscard]] std::vector<std::string> with_own_patterns(std::vector<std::string> patterns,
+                                                         const std::vector<std::string>& names);
+/// For a sequential znode that is no known contender, returns the pattern that would match it and others of its kind. The pattern is
+/// empty if only a unique ID, or nothing, precedes the number.
+[[nodiscard]] std::optional<std::string> stranger_pattern(std::string_view path);
+/// Whether a contender is the child of a reservation.
+[[nodiscard]] bool is_step(std::string_view contender);
+/// The path of the lock, semaphore or election of a contender. The waiters of a semaphore count as a lock of their own.
+[[nodiscard]] std::string lock_of(std::string_view contender);
+/// Whether an ephemeral znode with this name belongs to the election beside it.
+[[nodiscard]] bool is_handoff_request(std::string_view name);
+
+}  // namespace zkr::recipes::contender_names

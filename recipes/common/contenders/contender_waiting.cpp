@@ -1,0 +1,174 @@
+#include <algorithm>
+#include <array>
+
+#include "recipes/common/contenders/contender_machine.hpp"
+#include "recipes/common/contenders/lock_patterns.hpp"
+#include "zkrecipes/path.hpp"
+
+// How a contender waits. The nearest earlier contender that blocks it is its *predecessor*, and the one before that is
+// its *second*.
+//
+// A znode vanishes when its contender releases the grant, stops waiting or loses its session, and a watch does not say
+// which. A waiter that watched its predecessor would have to list the queue afterwards, which delays every handoff by a
+// round trip. It therefore watches its second if it has one, and checks its position when that znode is gone:
+//
+//  - If no blocking contender is left, it takes its turn.
+//  - If the predecessor is first in the queue, the waiter is *next in line*. It watches the predecessor, and takes its
+//    turn as soon as that znode is deleted, without another request. New contenders only join at the back.
+//  - Otherwise it watches its new second.
+//
+// A waiter therefore does not notice at once that its predecessor has left, as long as its second still blocks it. The
+// same holds if another client deletes the waiter's own znode: it finds that out at the next check of its position or
+// at a reconnect, and rejoins at the back. Only candidates and the next in line watch their own znodes.
+namespace zkr::recipes {
+
+// ---- watching -------------------------------------------------------------------------------------------------------
+
+void contender_machine::wait_for(std::span<const std::string_view> ahead, bool predecessor_is_first) {
+  const auto before = std::exchange(ahead_, contenders_ahead(ahead));
+  predecessor_is_first_ = predecessor_is_first;
+  // The next in line has its lease renewed in advance, so that its grant need not wait for one.
+  keep_warm(predecessor_is_first_);
+  if (settings_.may_be_overtaken && own_watch_ == own_watch::none) watch_own_znode();
+  // move_up() has guessed which znode we would watch next. If it was right, the reply to its read comes next.
+  if (std::exchange(has_read_ahead_, false) && before.predecessor() == watched()) return go_on(contender_state::arming);
+  set_watch();
+}
+
+/// `exists` needs no permission, but it leaves a useless watch on a missing znode, so it is not the first choice.
+read_operation contender_machine::watch_on(std::string_view name) const {
+  auto path = join_path(settings_.path, name);
+  if (use_exists_) return check_exists{std::move(path), true};
+  return read_node{std::move(path), true};
+}
+
+void contender_machine::set_watch() {
+  ZKRECIPES_EXPECT(own_ && !watched().empty());
+  enter(contender_state::arming);
+  ask(watch_on(watched()), &contender_machine::on_watch_set, &contender_machine::on_watch_fired);
+}
+
+void contender_machine::on_watch_set(settled<reply_value> found) {
+  has_read_ahead_ = false;
+  if (!is_waiting()) return;  // The read ahead has overtaken the check of our position. wait_for() will read again.
+  if (found.is(errc::no_node)) return move_up(false);  // The znode vanished before the watch was set.
+  if (found.is(errc::no_auth) && !std::exchange(use_exists_, true)) return set_watch();
+  if (!found && !found.is(errc::no_auth)) return leave_with(found.error());  // Since 3.8.4, exists needs READ too.
+  go_on(contender_state::waiting);
+  // Newer servers send no event for a znode that we may not read (CVE-2024-23944), so we poll such a znode.
+  if (use_exists_) after(look_again_after, &contender_machine::set_watch);
+  if (!is_next_in_line() || own_watch_ != own_watch::none) return;
+  own_watch_ = own_watch::asked;
+  after(watch_own_after, &contender_machine::watch_own_znode, lasting::session);
+}
+
+void contender_machine::on_watch_fired(watch_event_type change) {
+  if (!is_waiting()) return;
+  if (change == watch_event_type::removed) return move_up(true);
+  on_watched_written();
+}
+
+/// The next in line lists the queue only after a reconnect, so only this watch tells it that its own znode has been
+/// deleted. Events arrive in order, so it hears of that before any later release. If both happen before the watch is
+/// set, a lock's contender gets the grant without a znode, and loses it at the first heartbeat.
+void contender_machine::watch_own_znode() {
+  const bool is_needed = own_ && (settings_.may_be_overtaken || (is_waiting() && is_next_in_line()));
+  own_watch_ = is_needed ? own_watch::asked : own_watch::none;
+  if (!is_needed) return;
+  // The reply and the event may arrive after we have rejoined with another znode.
+  const auto is_current = [this, znode = own_->path] { return own_ && own_->path == znode; };
+  const auto on_read = [this, is_current](settled<node> own) {
+    if (!is_current()) return;
+    own_watch_ = own ? own_watch::set : own_watch::none;
+    if (own) return;
+    // A failed read sets no watch, so we must list the queue before we take our turn.
+    predecessor_is_first_ = false;
+    if (own.is(errc::no_node)) list_if_waiting();
+  };
+  ask_lasting(read_node{own_->path, true}, on_read, [this, is_current] {
+    if (!is_current()) return;
+    own_watch_ = own_watch::none;
+    list_if_waiting();
+  });
+}
+
+/// Called when the last blocking znode is gone. Without a listing, only the watch on our own znode shows that we have not
+/// been overtaken.
+void contender_machine::take_turn_or_list() {
+  const bool may_have_been_overtaken = settings_.may_be_overtaken && own_watch_ != own_watch::set;
+  needs_listing_ || may_have_been_overtaken ? list() : on_turn();
+}
+
+// ---- moving up ------------------------------------------------------------------------------------------------------
+
+/// Whether no blocking znode can have taken the place of this deleted one. A writer that downgrades replaces its znode
+/// with a reader's, and contenders with other patterns may have rules that we do not know.
+/// @param saw_removal Whether the watch on that znode has reported its deletion, and no write before it.
+bool contender_machine::is_gone_for_good(std::string_view name, bool saw_removal) const {
+  const auto is = [name](std::string_view pattern) { return parse_sequence(name, pattern).has_value(); };
+  if (!is(writer_pattern)) return is(mutex_pattern) || is(latch_pattern) || is(reader_pattern);
+  // A reader would not wait for the replacement. A writer that announces itself writes to its znode before a downgrade.
+  const bool is_reader = std::count(settings_.non_blocking.begin(), settings_.non_blocking.end(), reader_pattern) != 0;
+  return is_reader || (saw_removal && announces_itself(name));
+}
+
+/// Whether the deletion of the watched znode makes it our turn.
+bool contender_machine::is_next_in_line(bool saw_removal) const {
+  return predecessor_is_first_ && !settings_.list_when_woken && is_gone_for_good(watched(), saw_removal);
+}
+
+/// Called when the watched znode is gone.
+void contender_machine::move_up(bool saw_removal) {
+  if (is_next_in_line(saw_removal)) return take_turn_or_list();
+  if (!watches_second()) return list();
+  // `saw_removal` does not count here. A watch that was restored after a reconnect reports a deletion even if a write
+  // came before it, and only the next in line lists the queue at a reconnect.
+  if (uses_marks_ && is_gone_for_good(watched(), false)) {
+    read_mark();
+  } else {
+    list();
+  }
+  // We are probably next in line now, so we *read ahead*: we set the watch on the predecessor in the same round trip.
+  ask_behind(watch_on(ahead_.predecessor()), &contender_machine::on_watch_set, &contender_machine::on_watch_fired);
+  has_read_ahead_ = true;
+  keep_warm(true);
+}
+
+// ---- release marks --------------------------------------------------------------------------------------------------
+//
+// The cost of a listing grows with the queue. In a long queue, a holder therefore deletes its znode in a transaction
+// that also writes the znode's name into the parent's data. Waiters read this *release mark* instead of a listing. A
+// holder that crashes leaves no mark, so one or two waiters have to list the queue.
+
+void contender_machine::read_mark() {
+  ZKRECIPES_EXPECT(own_.has_value());
+  enter(contender_state::reading_mark);
+  // Unlike a listing, the mark does not show that our znode still exists. list() also forgets the second read.
+  ask(read_node{own_->path}, [this](settled<node> own) {
+    if (!own) list();
+  });
+  ask_behind(read_node{settings_.path}, &contender_machine::on_mark);
+}
+
+/// Only a holder writes a mark, so the znode that it names and all earlier ones are gone. Our second is gone too.
+void contender_machine::on_mark(settled<node> parent) {
+  const bool is_mark = parent && parent->data.starts_with(release_mark);
+  const auto distance = is_mark ? ahead_.distance_to(std::string_view(parent->data).substr(release_mark.size())) : 0;
+  // `distance` says how many places ahead of us the marked contender was. We read the parent's version before our
+  // predecessor releases, so only every second holder can write at the version that it has read. We write one if our
+  // second has written the last mark, or if we must start the series. We never overwrite the application's own data.
+  const bool is_due = distance == 0 || distance == 2;
+  mark_version_ = is_due && (is_mark || (parent && parent->data.empty())) ? parent->stat.version : any_version;
+  if (distance == 0) return list();               // There is no mark, or it names no contender that we know.
+  if (distance == 1) return take_turn_or_list();  // The predecessor has released too.
+  wait_for(std::array{ahead_.predecessor()}, true);
+}
+
+/// If the transaction fails, give_back() deletes the znode without a mark.
+void contender_machine::release_with_mark() {
+  if (!was_granted() || !own_ || mark_version_ == any_version) return;
+  give_back(own_->path, {settings_.path, std::string(release_mark).append(node_name(own_->path)), mark_version_});
+  own_.reset();
+}
+
+}  // namespace zkr::recipes

@@ -7,6 +7,7 @@
 #include "cli/common/acl_check.hpp"
 #include "cli/run/any_election.hpp"
 #include "cli/run/rival_check.hpp"
+#include "recipes/common/contenders/contender_machine.hpp"
 #include "recipes/scheduled_job/job_start.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/recipes/semaphore.hpp"
@@ -46,7 +47,7 @@ struct acquisition {
 
 enum class lock_kind { exclusive, shared };
 /// What to do if another process holds the lock. With `try_once`, the acquisition fails with `cancelled`.
-enum class wait_mode { wait, try_once };
+using recipes::wait_mode;
 
 [[nodiscard]] mutex_options exclusive_lock(const contender_options& contender);
 [[nodiscard]] acquisition leadership_acquisition(election_kind kind, const contender_options& contender,

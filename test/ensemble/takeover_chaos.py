@@ -193,6 +193,8 @@ def main():
             problems = game.play(int(os.environ.get("ZKR_TEST_TAKEOVERS", "0")))
         except AssertionError as problem:
             print_diagnosis(game)
+            for log in sorted(servers.folder.glob("member-*/log")):
+                print(f"--- {log.parent.name}\n{log.read_text(errors='replace')[-8000:]}")
             problems = [str(problem), *violations(game.terms())]
         finally:
             for one in game.everyone:

@@ -10,7 +10,7 @@ namespace zkr::detail {
 
 struct transaction_access {
   static void leave_to_application(transaction& writes) noexcept { writes.of_application_ = writes.operations_.size(); }
-  /// Returns how many of the first operations a recipe carries for the application.
+  /// Returns how many leading operations of a recipe's transaction come from the application.
   [[nodiscard]] static std::size_t of_application(const transaction& writes) noexcept { return writes.of_application_; }
   /// Gives `acl` to each create that has none.
   static void fill_in_acls(transaction& writes, const acl_list& acl) {
@@ -125,7 +125,7 @@ class commit_call final : public typed_call<std::vector<transaction_result>, enc
     const auto index = encode_.origin(*why.failed_operation());
     if (index >= all.size()) return;
     const auto* check = std::get_if<transaction::check_op>(&all[index]);
-    // If this client may not read the grant's znode, the grant can still be held.
+    // A check that fails with `no_auth` does not show that the lock or leadership is lost.
     const bool lost = check != nullptr && check->ownership && why.code() != errc::no_auth;
     const auto code = lost ? errc::ownership_lost : why.code();
     auto failed_path = std::visit([](const auto& one) { return one.path; }, all[index]);

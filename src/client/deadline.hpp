@@ -15,9 +15,9 @@ class deadline {
   deadline(operations client, call_options wait)
       : client_(std::move(client)), wait_(std::move(wait)), began_(recipes::clock_now(client_)) {}
 
-  /// Returns the options for the next step. Their timeout is unset if that of the call is.
+  /// Returns the options for the next step, with the remaining time. They have no timeout if the call has none.
   [[nodiscard]] call_options left() const { return left(wait_.stop); }
-  /// The same with another stop token.
+  /// Like left(), but with another stop token.
   [[nodiscard]] call_options left(std::stop_token stop) const {
     // A timeout of zero or less stays as it is, because the subtraction could overflow.
     const bool runs = wait_.timeout && *wait_.timeout > duration::zero();

@@ -12,7 +12,7 @@ namespace zkr::detail {
 time_point grant_limit::now() const noexcept { return recipes::clock_now(client_); }
 
 bool grant_limit::has_passed() const noexcept {
-  const auto at = now();  // move_to() relies on this order
+  const auto at = now();  // move_to() relies on the clock being read before the deadline.
   return at >= end_.at.load();
 }
 
@@ -26,7 +26,8 @@ void grant_limit::move_to(time_point until) noexcept {
   for (auto known = furthest_.load(); known < until && !furthest_.compare_exchange_weak(known, until);) {
   }
   const auto before = end_.at.exchange(until);
-  // The clock is read after the exchange, so that this call knows about every reader that saw the old deadline pass.
+  // No signal is needed if the deadline was extended before it passed. The clock is read after the exchange, so if any
+  // reader has seen the old deadline pass, this call sees that too.
   if (until == before || (until > before && now() < before)) return;
   std::stop_source waiting(std::nostopstate);
   {

@@ -39,8 +39,8 @@ class grant_limit {
   std::stop_source changed_{std::nostopstate};  // guarded by mutex_
 };
 
-/// Derives a grant that also ends when `limit` passes. The underlying grant is released when the holder releases the result,
-/// and at the latest when every valid_until() that the holder may have read has passed.
+/// Returns a grant that wraps `of`, and also ends when `limit` passes. `of` is released when the holder releases the
+/// wrapper, and at the latest when every valid_until() that the holder may have read has passed.
 [[nodiscard]] grant make_limited(grant of, std::shared_ptr<grant_limit> limit);
 
 }  // namespace zkr::detail

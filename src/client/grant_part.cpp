@@ -8,7 +8,7 @@
 namespace zkr::detail {
 namespace {
 
-/// Forwards the warning and the loss of a grant to one of its parts. The part's state keeps it alive.
+/// Forwards at_risk() and lost() from a grant to a part of that grant. The part's grant_state keeps this object alive.
 class part_guard {
  public:
   part_guard(std::shared_ptr<const grant> whole, unique_function<void(handler<void>)> given_back)

@@ -6,8 +6,8 @@
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/stat.hpp"
 
-// Recognizes by their paths the persistent znodes on which a holder relies. recipes/common/znode_use.hpp has the other
-// checks.
+// Recognizes, by path, the persistent znodes on which the holder of a lock or a leadership relies.
+// recipes/common/znode_use.hpp has the other checks.
 namespace zkr::detail {
 
 inline constexpr std::size_t contender_label_at = std::string_view("_c_00000000-0000-0000-0000-000000000000-").size();
@@ -40,8 +40,8 @@ inline constexpr std::size_t pause_key_at = std::string_view("pause-00000000-000
                                 (name.ends_with('s') || name.ends_with("-never")));
 }
 
-/// Whether the znode belongs to a process, and not to the stored data. The copy of a reservation would lock the copy of its lock,
-/// and the copy of a pause would stop the copy of its election.
+/// Whether the znode is the state of running processes, and not stored data. That includes the persistent znodes of a lock
+/// reservation or an election pause, because a copy of them would block the copied lock or election.
 [[nodiscard]] inline bool counts_as_ephemeral(std::string_view path, const stat_t& stat) {
   return stat.ephemeral_owner != 0 || holds_without_session(path) || belongs_to_pause(path);
 }

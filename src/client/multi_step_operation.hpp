@@ -57,19 +57,19 @@ class multi_step_operation : public std::enable_shared_from_this<multi_step_oper
  protected:
   virtual void begin() = 0;
 
-  /// Calls `send` with a handler, and again after a pause for as long as recipes::classify() says `again`. `react` gets the
-  /// last answer. A retry follows the requests that were sent meanwhile.
+  /// Calls `send` with a handler, and retries after a pause for as long as recipes::classify() returns `again`. `react`
+  /// gets the last result. A retry is sent after any requests that were sent during the pause.
   template <typename Answer, typename Send, typename React>
   void read(Send send, React react) {
     request<Answer, false>(std::move(send), std::move(react), 0);
   }
-  /// The same for a write. It is not retried if its outcome is unknown.
+  /// Like read(), for a write. A write whose outcome is unknown is not retried.
   template <typename Answer, typename Send, typename React>
   void write(Send send, React react) {
     request<Answer, true>(std::move(send), std::move(react), 0);
   }
 
-  /// Calls `then` after `span`, or at once if that is zero. The operation fails if its wait ends first.
+  /// Calls `then` after `span`, or at once if `span` is zero. The operation fails if it times out or is cancelled first.
   template <typename Then>
   void sleep(duration span, Then then) {
     if (span == duration::zero()) return then();
@@ -180,7 +180,7 @@ class multi_step_operation : public std::enable_shared_from_this<multi_step_oper
   const deadline limit_;
   handler<T> done_;
   std::size_t outstanding_ = 0;
-  bool changed_ = false;  ///< Something was applied, or may have been.
+  bool changed_ = false;  ///< Whether a write was applied, or may have been.
   bool own_sent_ = false;
   std::optional<result<T>> outcome_;
 };

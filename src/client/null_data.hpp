@@ -6,8 +6,8 @@
 
 #include "zkrecipes/operations.hpp"
 
-// ZooKeeper distinguishes null data from empty data, and so do Java clients. The public operations do not. These forms
-// do, so that the tool can copy a znode exactly.
+// ZooKeeper and its Java clients distinguish null data from empty data, but this library's public operations do not. The
+// functions here make that distinction, so that the tool can copy a znode exactly.
 namespace zkr::detail {
 
 struct nullable_node : node {

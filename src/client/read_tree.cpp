@@ -10,7 +10,7 @@
 namespace zkr {
 namespace {
 
-/// Parents before their children, siblings bytewise: '/' sorts before all other characters.
+/// Orders parents before their children, and siblings bytewise. For that, '/' sorts before all other characters.
 bool path_before(const tree_node& a, const tree_node& b) noexcept {
   const auto rank = [](char c) { return c == '/' ? -1 : static_cast<int>(static_cast<unsigned char>(c)); };
   return std::lexicographical_compare(a.path.begin(), a.path.end(), b.path.begin(), b.path.end(),
@@ -58,7 +58,8 @@ class tree_reader final : public detail::multi_step_operation<std::vector<tree_n
     if (outstanding() == 0 && !ended()) succeed(std::move(found_));
   }
 
-  /// A znode keeps its place until its data is read, because each needs a request if the server rejects the batch.
+  /// Whether another request fits into the window. Each listed znode counts as one request until its data is read, because
+  /// it needs its own request if the server rejects the batch.
   [[nodiscard]] bool has_room() const noexcept {
     return outstanding() - batches_ + reading_ + unread_.size() < window_;
   }
@@ -141,7 +142,7 @@ class tree_reader final : public detail::multi_step_operation<std::vector<tree_n
     --known_;
   }
 
-  // Before 3.9.2, servers show the metadata of a znode that the client may not read.
+  // Reads the stat of a znode that the client may not read. Servers before 3.9.2 allow that.
   void look(const std::string& which) {
     auto on_looked = [this, which](const result<stat_t>& answer) {
       if (answer || answer.error().code() == errc::no_auth) {
@@ -161,7 +162,7 @@ class tree_reader final : public detail::multi_step_operation<std::vector<tree_n
   std::vector<std::string> unlisted_;
   std::deque<listed> unread_;
   std::size_t unread_bytes_ = 0;
-  std::size_t batches_ = 0;        ///< In flight.
+  std::size_t batches_ = 0;        ///< The number of batches in flight.
   std::size_t reading_ = 0;        ///< The znodes of those batches.
   std::size_t reading_bytes_ = 0;  ///< Their size.
   std::vector<tree_node> found_;

@@ -5,7 +5,7 @@
 
 #include "zkrecipes/operations.hpp"
 
-// For recipes. It needs ZooKeeper 3.6 and the native transport, and fails with `unsupported` otherwise.
+// Recursive watches for recipes. They need ZooKeeper 3.6 and the native transport, and fail with `unsupported` otherwise.
 namespace zkr::detail {
 
 /// Sets a persistent recursive watch on a znode, which need not exist. It reports creations, deletions and data changes

@@ -10,9 +10,9 @@
 namespace zkr {
 namespace {
 
-/// Reads the whole tree, and then deletes it from the leaves upwards. It reads a znode again if its deletion finds new
-/// children or loses its reply, because the znode or a child may then be another session's. With `including_ephemerals`, it
-/// reads only in these two cases.
+/// Reads the whole tree, and then deletes it from the leaves upwards. A znode is read again if its deletion finds new
+/// children or loses its reply, because the znode or a child may then belong to another session. With
+/// `including_ephemerals`, the first pass is skipped, and znodes are read only in these two cases.
 ///
 /// If many znodes are ready, they share a transaction. The znodes of a rejected transaction are deleted one at a time.
 class tree_remover final : public detail::multi_step_operation<void> {
@@ -112,7 +112,7 @@ class tree_remover final : public detail::multi_step_operation<void> {
     steps().async_remove(which->path, any_version, write_step<void>(on_answer), remaining());
   }
 
-  // The deletions do not use write(), because another session may take a znode's name before a retry.
+  // Deletions bypass the retries of write(), because another session may recreate a znode before the retry.
   void on_removed(const std::vector<place>& all, const result<void>& answer) {
     core_->end_grants_in(path());  // A waiter of this client may have got the lock while its znode was being deleted.
     if (answer) {
@@ -153,8 +153,8 @@ class tree_remover final : public detail::multi_step_operation<void> {
     });
   }
 
-  // A lagging server would show the znodes of a holder that has left. The listing shares the round trip of the sync, and
-  // fails with it.
+  // Sends a sync before a listing, because a lagging server could still show the znodes of a former holder. The listing
+  // shares the round trip of the sync, and fails if the sync fails.
   handler<child_list> after_sync(handler<child_list> done) {
     const auto synced = std::make_shared<result<void>>();
     steps().async_sync(
@@ -201,7 +201,7 @@ class tree_remover final : public detail::multi_step_operation<void> {
       return "the znode is a reservation, which holds its lock; call mutex::release_reserved or run zkr break";
     if (detail::belongs_to_pause(znode))
       return "the znode belongs to the pause of an election; call leader_election::resume or run zkr resume";
-    // If a whole work queue is deleted, the worker's znode shows whether the claim is in use.
+    // A task's claim needs no check if the whole work queue is deleted, because the worker's znode then shows whether it is in use.
     if (detail::may_be_task_claim(znode) && path().size() >= parent_path(znode).size())
       return "the znode is the claim of a task, which may be running; delete the whole queue";
     return {};
@@ -227,7 +227,7 @@ class tree_remover final : public detail::multi_step_operation<void> {
   const tree_options how_;
   const std::shared_ptr<detail::client_core> core_ = recipe_access::core(steps());
   const std::size_t window_ = detail::share_of_requests(steps(), how_.max_in_flight);
-  std::size_t batches_ = 0;                       ///< In flight.
+  std::size_t batches_ = 0;                       ///< The number of transactions in flight.
   bool is_walking_ = !how_.including_ephemerals;  ///< Nothing is deleted before the walk has ended.
   std::list<job> jobs_;
   std::vector<place> ready_;

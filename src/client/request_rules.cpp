@@ -76,7 +76,7 @@ std::optional<error> why_refuse_create(std::string_view operation, std::string_v
   }
   const bool has_ttl = options.mode == create_mode::ttl || options.mode == create_mode::ttl_sequential;
   if (has_ttl) {
-    // EphemeralType.TTL: 40 bits of milliseconds.
+    // The server stores a TTL as 40 bits of milliseconds (EphemeralType.TTL).
     if (options.ttl < 1ms || options.ttl > std::chrono::milliseconds((std::int64_t{1} << 40) - 1) ||
         options.ttl % 1ms != 0ms) {
       return refuse(errc::invalid_argument, operation, path,

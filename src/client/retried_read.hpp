@@ -4,7 +4,7 @@
 
 #include "zkrecipes/operations.hpp"
 
-// For the functions of recipes that need only one read. Unlike the client's own functions, these retry a `throttled` reply.
+// Single reads for recipes. Unlike the client's public functions, these functions retry after a `throttled` reply.
 namespace zkr::detail {
 
 [[nodiscard]] result<node> retried_get(const operations& client, std::string path, call_options wait);

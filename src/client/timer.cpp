@@ -84,7 +84,7 @@ result<void> timer::wait_until(time_point at, call_options wait) const {
 }
 
 void timer::async_wait_until(time_point at, handler<void> done, call_options wait) const {
-  if (!state_) return done(error(errc::closed, "timer"));  // moved from
+  if (!state_) return done(error(errc::closed, "timer"));  // The timer was moved from.
   state_->start(at, recipes::on_handlers(client_, std::move(done)), std::move(wait));
 }
 

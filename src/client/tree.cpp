@@ -54,13 +54,13 @@ class path_maker final : public multi_step_operation<void> {
     if (outstanding() == 0) conclude();
   }
 
-  // The create of an existing ancestor may fail with no_auth instead of node_exists, because Apache checks the ACL
-  // first. So the result for the path itself decides, and those of its ancestors count only if that is no_node.
+  // The result for the path itself decides, and the errors of its ancestors count only if that result is no_node. The reason is
+  // that Apache checks the ACL first, so the create of an existing ancestor may fail with no_auth instead of node_exists.
   void conclude() {
     if (!problems_.back()) return succeed({});
     if (lost_) return look();
     for (auto one = problems_.rbegin(); one != problems_.rend(); ++one) {
-      if (!*one) return look();  // It was created late, or removed again.
+      if (!*one) return look();  // This ancestor was created too late, or removed again.
       if ((*one)->code() != errc::no_node) return fail(**one);
     }
     fail(error(errc::no_node, name(), path(), "the chroot does not exist"));

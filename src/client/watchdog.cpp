@@ -25,8 +25,8 @@ struct watchdog_state {
     return deadline_after(recipes::clock_now(client), timeout);
   }
 
-  /// Returns the limit of a new term. With watchdog_scope::while_leading, each term has its own, so that the start of one does
-  /// not extend another.
+  /// Returns the deadline for a new term of leadership. With watchdog_scope::while_leading, each term has its own deadline,
+  /// so that the start of one term does not extend another.
   std::shared_ptr<grant_limit> begin_term() {
     if (scope == watchdog_scope::always) return candidate;
     const std::scoped_lock lock(mutex);
@@ -102,7 +102,8 @@ void watchdog::feed() const noexcept {
 
 void watchdog::fail() const noexcept {
   if (!state_ || state_->origin.inherited()) return;
-  state_->candidate->move_to(detail::grant_limit::passed);  // begin_term() relies on this order
+  // begin_term() relies on `candidate` expiring before the deadlines of the terms.
+  state_->candidate->move_to(detail::grant_limit::passed);
   state_->move_terms_to(detail::grant_limit::passed);
 }
 

@@ -107,7 +107,7 @@ class node_watcher final : public subscription_state,
  private:
   enum class only { where_it_differs, where_nothing_was_reported };
   [[nodiscard]] std::shared_ptr<client_core> core() const { return client_.lock(); }
-  /// Returns false if the subscription has been cancelled.
+  /// Records that the watch_budget has reserved space for this watcher. Returns false if the subscription has been cancelled.
   bool take_room() {
     const std::scoped_lock lock(wanted_mutex_);
     return has_room_ = wanted_ != nullptr;
@@ -126,8 +126,8 @@ class node_watcher final : public subscription_state,
       if (watcher && watcher->active() && watcher->generation_ == generation) react(*watcher, std::move(answer));
     };
   }
-  /// Returns the options for the next read. They set a watch unless `armed` shows that an earlier one, which survives
-  /// reconnects, has not fired yet.
+  /// Returns the options for the next read. They set a watch, unless `armed` shows that an earlier watch has not fired yet.
+  /// Watches survive reconnects.
   read_options watch_unless(bool node_watcher::*armed) {
     if (std::exchange(this->*armed, true)) return {};
     return {.watch =
@@ -187,7 +187,8 @@ class node_watcher final : public subscription_state,
     if (again_) read();
   }
 
-  /// The server of a new session may lag, so a state that looks older counts only after a write barrier.
+  /// Whether to accept a state with this zxid. The server of a new session may lag, so a state that looks older than the
+  /// last one is accepted only after a write barrier.
   bool accept(std::int64_t changed) {
     const auto core = this->core();
     if (!core || changed >= changed_ || trusted_generation_ == generation_) {

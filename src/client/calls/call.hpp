@@ -17,15 +17,15 @@ namespace zkr::detail {
 
 class client_core;
 
-/// A pending operation: its request, its deadline and the destination of its result. operations.cpp creates it, and the
-/// queue of the core in which it waits owns it.
+/// A pending operation: its request, its deadline and the destination of its result. operations.cpp creates the call. The
+/// core's call_queue or in_flight_table owns it while it waits there.
 class call : public std::enable_shared_from_this<call> {
  public:
   virtual ~call() = default;
 
   /// Returns the request, whose views point into this object.
   [[nodiscard]] virtual wire::request encode() const = 0;
-  /// Stores the result for deliver(). The core calls exactly one of these two functions, once.
+  /// Stores the result for deliver(). The core calls either succeed() or fail(), exactly once.
   virtual void succeed(const wire::reply& body) = 0;
   virtual void fail(error why) = 0;
   /// Passes the result to the caller.
@@ -57,7 +57,7 @@ class call : public std::enable_shared_from_this<call> {
   std::optional<std::weak_ptr<const void>> watch_owner;
   bool has_watch = false;
   bool creates_ephemeral = false;  ///< A create in an ephemeral mode. Transactions do not set it.
-  /// How many of the first operations on the wire are the application's, if a recipe commits the transaction.
+  /// If a recipe commits this transaction, the number of leading operations on the wire that come from the application.
   std::size_t of_application = 0;
   /// The watch is persistent and recursive (watch_registry_trees.cpp). This call and its handler live as long as the
   /// watch.
@@ -65,31 +65,35 @@ class call : public std::enable_shared_from_this<call> {
   bool internal = false;    ///< The library's own request. It does not count against max_in_flight.
   bool is_own = false;      ///< It is an own_call.
   bool urgent = false;      ///< It overtakes all queued calls. Lease renewals and auth on a new connection are urgent.
-  bool goes_first = false;  ///< It overtakes the calls that are not urgent, but it waits for the send window.
-  std::uint64_t heartbeat = 0;   ///< The lease keeper's number for a renewal, which has no other waiter; otherwise 0.
-  bool blocking = false;         ///< Waits for room instead of failing with `overloaded`.
-  bool asks_support = false;     ///< It only asks what the server supports (server_support).
-  std::uint64_t generation = 0;  ///< The only session that it may be sent in; 0: any.
-  std::uint64_t only_connection = 0;  ///< On any other connection, it is dropped without an answer; 0: any.
+  bool goes_first = false;  ///< It overtakes non-urgent calls, but waits for the send window.
+  /// The number of the lease renewal that this call is, or 0. Only the lease keeper waits for a renewal.
+  std::uint64_t heartbeat = 0;
+  bool blocking = false;      ///< Waits for room instead of failing with `overloaded`.
+  bool asks_support = false;  ///< It only asks what the server supports (server_support).
+  /// The generation of the only session in which the call may be sent, or 0 for any session.
+  std::uint64_t generation = 0;
+  /// If this is not 0, the call is valid only on that connection. On any other, it is dropped without a result.
+  std::uint64_t only_connection = 0;
   /// The strand of deliver(). If it is null, the thread that has the result calls deliver().
   std::shared_ptr<strand> where;
   std::shared_ptr<strand> watch_where;  ///< Where the watch's handler runs.
   std::optional<error> refused;         ///< An error that was found before the call was submitted.
 
   // The call's progress, which the core's lock guards.
-  /// A call is `taken` while the core decides about it, before and after the queue.
+  /// A call is `taken` while it is neither queued nor in flight, because the core is deciding what to do with it.
   enum class stage : std::uint8_t { fresh, taken, queued, in_flight, done };
   stage at = stage::fresh;
   std::uint64_t place = 0;  ///< The position in the order of submission, or 0 for an urgent call.
-  time_point submitted;     ///< When it was called.
+  time_point submitted;     ///< When the caller started the operation.
   time_point deadline = no_deadline;
-  bool sent = false;                                  ///< In this or an earlier attempt.
-  support_role role = support_role::none;             ///< In the latest attempt.
-  wire::opcode sent_as = wire::opcode::notification;  ///< `type`, or its replacement if the server lacks that.
+  bool sent = false;  ///< Whether any attempt has sent the request.
+  /// What the latest attempt can reveal about the server's support for `type`.
+  support_role role = support_role::none;
+  wire::opcode sent_as = wire::opcode::notification;  ///< `type`, or its replacement if the server lacks `type`.
   std::size_t ephemeral_bytes = 0;  ///< What the request has reserved in the session's ephemeral_budget.
-  read_groups groups{};             ///< The groups of the first znode whose data the call reads, if any.
+  read_groups groups{};             ///< The send window's groups for the first znode whose data the call reads.
   std::size_t large_reads = 0;      ///< See request_weight. It is constant while the call is in flight.
-  send_window::stamp stamp;         ///< Of the latest attempt.
+  send_window::stamp stamp;         ///< The state of the connection when the latest attempt was sent.
 
   struct stopper {
     std::weak_ptr<client_core> core;

@@ -50,7 +50,7 @@ std::shared_ptr<call> call_queue::next(const in_flight_table& sent, std::size_t 
         ends(*one);
         return one;
       } else if (!one->internal) {
-        // Blocking calls wait until they fit into max_in_flight. The library's own requests may overtake them.
+        // Blocking calls wait until they fit into max_in_flight. The library's own requests may overtake these calls.
         at = std::find_if(at, queue->end(), [](const auto& other) { return other->internal; });
       } else {
         break;

@@ -25,10 +25,10 @@ class call_queue {
   /// Takes the first call that the limits on requests in flight allow, or returns null.
   /// @param ended  Receives the completed calls that were skipped, because their destructors may run user code.
   [[nodiscard]] std::shared_ptr<call> next(const in_flight_table& sent, std::size_t max_in_flight, calls& ended);
-  /// Removes and returns the calls that match `wanted`, in order. Their stage does not change, and the application's
-  /// calls count until ends().
+  /// Removes and returns the calls that match `wanted`, in order. Their call::stage does not change, and users() keeps
+  /// counting each of the application's calls until ends() is called for it.
   calls take_if(bool (*wanted)(const call&));
-  /// Likewise takes out the application's writes whose places are between `first` and `last`, inclusive.
+  /// Like take_if(), for the application's writes whose call::place is between `first` and `last`, inclusive.
   calls take_writes(std::uint64_t first, std::uint64_t last);
   [[nodiscard]] std::uint64_t last_place() const noexcept { return places_; }
 
@@ -38,7 +38,7 @@ class call_queue {
     ++epoch_;
     awaits_reply_ = false;
   }
-  /// The transport has rejected a request in this epoch, and will accept none before the next epoch.
+  /// Records that the transport has rejected a request in this epoch(). It will accept no request before the next epoch.
   void refused_in(std::uint64_t epoch) noexcept { refused_in_ = epoch; }
 
   /// While the queue is held, only urgent calls are sent. The others keep their order.
@@ -59,7 +59,7 @@ class call_queue {
   }
 
  private:
-  static constexpr std::uint64_t first_place = 1;  ///< See call::goes_first.
+  static constexpr std::uint64_t first_place = 1;  ///< The call::place of every call that has `goes_first`.
 
   [[nodiscard]] bool held() const noexcept { return held_ || awaits_reply_; }
 

@@ -22,12 +22,12 @@ enum class core_timer : std::uint8_t {
   reopen,         ///< The client opens its next transport.
   attempt,        ///< The client stops sending an earlier session's ID in handshakes.
   chroot_check,   ///< The client repeats a throttled check of the chroot.
-  stray_search,   ///< The client repeats an interrupted search for stray ephemeral znodes.
+  stray_search,   ///< The client retries an interrupted search for leftover ephemeral znodes.
   watch_poll,     ///< The client polls znodes whose watches have been silent.
   watch_cleanup,  ///< The client removes watches whose owners are gone.
   renewal,        ///< A heartbeat is due.
   leave_server,   ///< The server may have been silent for too long.
-  close,          ///< A closing client has stored its accepted work, or has no more time for that.
+  close,          ///< A closing client has finished its recipes' pending writes, or has run out of time.
   lease_end,      ///< Holders may have to be warned or stopped. Only this timer runs on the loss thread.
 };
 

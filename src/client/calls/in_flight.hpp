@@ -64,7 +64,7 @@ class in_flight_table {
   [[nodiscard]] std::size_t users() const noexcept { return users_; }
   [[nodiscard]] std::size_t internal() const noexcept { return internal_; }
   [[nodiscard]] const traffic& load() const noexcept { return load_; }
-  /// Urgent calls do not count.
+  /// Returns the total load of the requests in flight, apart from the urgent ones.
   [[nodiscard]] request_weight weight() const noexcept { return weight_; }
 
  private:

@@ -7,9 +7,9 @@
 
 namespace zkr::detail {
 
-/// Explains a write whose connection has ended. A server closes the connection without a reply if a request exceeds its
-/// jute.maxbuffer, and some do so if they lack the request's type. A network fault looks the same, so the advice is
-/// conditional.
+/// Builds the error text for a write whose connection was lost. A server closes the connection without a reply if a request
+/// exceeds its jute.maxbuffer, and some servers do so if they lack the request's type. A network fault looks the same, so
+/// the text names these causes only as possibilities.
 class loss_advice {
  public:
   void connected() noexcept { largest_sent_ = 0; }
@@ -32,11 +32,12 @@ class loss_advice {
   }
 
  private:
-  /// A server may have an unsupported limit, but hardly one below this size.
+  /// No request below this size is suspected of being too large. Even an unsupported jute.maxbuffer is hardly that low.
   static constexpr std::size_t small_bytes = 4096;
 
-  std::size_t largest_sent_ = 0;                    // on this connection
-  std::size_t accepted_ = std::size_t{256} << 10U;  // initially the smallest supported jute.maxbuffer
+  std::size_t largest_sent_ = 0;  // on this connection
+  // The largest request size that servers are known to accept. It starts at the smallest supported jute.maxbuffer.
+  std::size_t accepted_ = std::size_t{256} << 10U;
 };
 
 }  // namespace zkr::detail

@@ -31,7 +31,7 @@ void own_call::succeed(const wire::reply& body) {
 bool own_call::retry_or_report(effects& out) {
   switch (code()) {
     case errc::ok:
-    case errc::connection_loss:  // The part sends a new request on the next connection.
+    case errc::connection_loss:  // The sender makes a new request on the next connection.
     case errc::session_lost:
     case errc::closed: return false;
     case errc::throttled: out.send_again_later(shared_from_this()); return false;

@@ -8,11 +8,11 @@
 
 namespace zkr::detail {
 
-/// A request that a part of the core sends for itself. It is urgent unless the part says otherwise.
+/// A request that a component of the client core sends for itself. By default it is urgent, and so overtakes the queued calls.
 class own_call final : public call {
  public:
   using encoder = unique_function<wire::request(const call& self)>;
-  /// The core calls the receiver with its lock held, as it calls every function of a part.
+  /// The core calls the receiver with the core's lock held.
   using receiver = unique_function<void(own_call& answered)>;
 
   own_call(std::string_view operation, std::string znode, encoder make_request, receiver then = {});

@@ -28,7 +28,7 @@ struct call_reply {
   }
 };
 
-/// Records which operation has failed a transaction. The server fills the other results with two fixed codes.
+/// Records in `why` which operation of a transaction has failed. The server gives the other operations one of two fixed codes.
 inline void name_failed_operation(error& why, const wire::reply& body) {
   const auto* reply = std::get_if<wire::multi_reply>(&body);
   for (std::size_t i = 0; reply != nullptr && i < reply->results.size(); ++i) {

@@ -93,7 +93,8 @@ void send_window::on_reply(request_weight one, const stamp& sent, std::size_t re
   }
   progress_at_ = now;
 
-  // The client knows the size of its requests, so they can have a longer target, which a slow disk still meets.
+  // Request sizes are known in advance, unlike reply sizes. The limit on bytes can therefore use a longer target delay,
+  // which a server with a slow disk still meets.
   const std::chrono::duration<double> write_target = std::max(target, session_timeout / 20);
   size_.bytes =
       std::max(initial.bytes, scaled(sent.in_flight.bytes, write_target / std::max(now - sent.began, duration(1))));
@@ -103,15 +104,15 @@ void send_window::on_reply(request_weight one, const stamp& sent, std::size_t re
     size_.large_reads = std::max(initial.bytes * one.reads / reply_bytes,
                                  in_target(std::max(one.reads, sent.in_flight.large_reads), now - sent.began));
   }
-  // If one znode was huge, others may be too. The window expects the next one within as many reads as it has seen
-  // since.
+  // After one huge reply, more may follow. The second term assumes that one comes once per `reads_since_long_reply_` reads.
   const auto measured =
       std::min(in_target(sent.in_flight.reads, now - sent.began), in_target(reads_since_long_reply_, long_reply_));
   // If replies are late although they are small, the server is slow, and a narrower window would not help.
   const auto small = scaled(sent.in_flight.reads, static_cast<double>(initial.bytes) /
                                                       static_cast<double>(received_bytes_ - sent.received_bytes));
   const auto reads = std::max({std::size_t{1}, measured, small});
-  // A few prompt replies do not refute a wide window. A worker that alternates between batches and single calls keeps it.
+  // A few prompt replies do not show that the window is too wide, so they leave it unchanged. A worker that alternates
+  // between batches and single calls thus keeps its wide window.
   if (now - sent.began <= target && 2 * reads < most_reads(sent.in_flight, now)) return;
   size_.reads = reads;
   stale_at_ = now + target + session_timeout / 20;

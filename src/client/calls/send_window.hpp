@@ -13,21 +13,22 @@ namespace zkr::detail {
 /// The load that one or more requests put on a connection. The client cannot know the size of a reply, so it counts
 /// reads instead.
 struct request_weight {
-  std::size_t reads = 0;        ///< The znodes whose data or children the replies carry.
-  std::size_t bytes = 0;        ///< The size of the requests.
-  std::size_t large_reads = 0;  ///< Those of the reads whose group has just returned a large znode.
+  std::size_t reads = 0;  ///< The znodes whose data or children the replies carry.
+  std::size_t bytes = 0;  ///< The size of the requests.
+  /// The reads that are expected to be large, because a similar znode just was (read_groups).
+  std::size_t large_reads = 0;
 };
 
-/// The two groups in which the send window expects reads of similar sizes: the reads of a znode's siblings, and those at its depth.
+/// The keys of two groups of znodes that probably have a size similar to a given znode: its siblings, and all znodes at its depth.
 using read_groups = std::array<std::size_t, 2>;
-/// @param is_of_recipe Recipes have their own groups for each depth, so that the application's polls do not hide a cache's load.
+/// @param is_of_recipe Recipes get separate depth groups, so that the application's small reads do not hide a cache's large ones.
 [[nodiscard]] read_groups groups_of_read(std::string_view path, bool is_of_recipe) noexcept;
 
 /// The flow control of a connection. A lease renewal cannot overtake earlier requests, so the window admits only as much as the
 /// connection has just shown that it delivers within a target delay. docs/design/core.md explains the rule.
 class send_window {
  public:
-  /// This much fits while the window has no recent measurement.
+  /// The size of the window while there is no recent measurement.
   static constexpr request_weight initial{.reads = 4, .bytes = std::size_t{32} << 10U, .large_reads = 4};
 
   /// The state of the connection when a request left.
@@ -38,22 +39,22 @@ class send_window {
   };
 
   [[nodiscard]] std::size_t most_reads(request_weight in_flight, time_point now) const noexcept;
-  /// Reads of large znodes have a limit of their own, so that the quick replies to other reads cannot widen it.
+  /// Returns the separate limit for reads of large znodes. Quick replies to other reads cannot raise this limit.
   [[nodiscard]] std::size_t most_large_reads() const noexcept { return size_.large_reads; }
   [[nodiscard]] bool has_large_znodes(const read_groups& groups) const noexcept;
-  /// Records the sizes in a reply. A group counts as large until it has returned as many small znodes as a first window holds.
+  /// Records the sizes in a reply. After a large znode, a group counts as large until it has returned `initial.reads` small ones.
   void on_read(const read_groups& groups, std::size_t reads, std::size_t bytes);
   /// A request always fits if no other one is in flight.
   [[nodiscard]] bool admits(request_weight one, request_weight in_flight, time_point now) const noexcept;
   [[nodiscard]] stamp on_sending(request_weight one, request_weight in_flight, time_point now) noexcept;
   void on_reply(request_weight one, const stamp& sent, std::size_t reply_bytes, time_point now,
                 duration session_timeout) noexcept;
-  /// Records the reply to a request that left while the window did not apply. Measured requests may have waited for it.
+  /// Records the reply to a request that was sent while the window was off. That reply may have delayed measured requests.
   void on_other_reply(std::size_t reply_bytes, time_point now) noexcept {
     received_bytes_ += reply_bytes;
     progress_at_ = now;
   }
-  /// Records the round trip of a request. A renewal is a write, so it cannot be quicker than the quickest write.
+  /// Records the round trip of a request. Writes take precedence over reads, because a lease renewal is a write.
   void on_round_trip(duration took, bool is_write) noexcept;
 
  private:
@@ -70,8 +71,8 @@ class send_window {
   duration round_trip_{};  ///< The time of the quickest write or, before the first write, of the quickest read.
   bool has_written_ = false;
   time_point progress_at_;    ///< The time of the last reply, or of a later request to an idle connection.
-  time_point stale_at_;       ///< From this time on, the measurement behind `size_.reads` no longer counts.
-  time_point burst_ends_at_;  ///< The same for `size_.bytes`, if nothing is in flight.
+  time_point stale_at_;       ///< From this time on, `size_.reads` is out of date.
+  time_point burst_ends_at_;  ///< From this time on, an idle connection resets `size_.bytes`.
 };
 
 /// Returns about how many bytes a reply had on the wire.

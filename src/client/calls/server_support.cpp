@@ -25,7 +25,7 @@ constexpr std::array optional_requests = {
 };
 /// The index of a type that every server has.
 constexpr std::size_t universal = optional_requests.size();
-/// How many tests in a row must end with a closed connection.
+/// A request type counts as missing after the server has closed the connection on this many tests in a row.
 constexpr std::uint8_t conclusive_hang_ups = 2;
 
 /// Maps an opcode to its index in `optional_requests`. Every request needs this lookup.
@@ -41,7 +41,8 @@ constexpr std::size_t feature_index(wire::opcode type) noexcept {
   return number < feature_indexes.size() ? feature_indexes[number] : universal;
 }
 
-/// After how many lost connections a type is tested. Types that every supported Apache server has get one more chance.
+/// Returns after how many lost connections the client tests a request type by sending it alone. A type that every supported
+/// Apache server has is tested one loss later.
 constexpr std::uint8_t suspicious_losses(std::size_t index) noexcept {
   return optional_requests[index].since > oldest_apache ? 1 : 2;
 }
@@ -58,7 +59,8 @@ bool server_support::may_lack(wire::opcode type) const noexcept {
   return index != universal && !features_[index].was_answered && features_[index].losses > 0;
 }
 
-// The next server may be another version, so only what is expensive to find out is kept.
+// The next server may run another version, so the client forgets what it has learned. It remembers only the missing request
+// types, because finding those out again would cost a connection.
 void server_support::connected(bool keeper, bool exact_zxid) noexcept {
   static_assert(std::tuple_size_v<decltype(features_)> == universal);
   for (auto& one : features_) {
@@ -86,7 +88,8 @@ void server_support::take_keeper_flags(std::string_view flags) noexcept {
   enable(wire::opcode::remove_watches, wire::keeper_feature::persistent_watches);
 }
 
-// A server is restarted when it is upgraded, so the question is worth asking again only after a lost connection.
+// Whether a request type counts as missing. An upgrade restarts the server, so the client tries a missing type again only
+// after a lost connection.
 bool server_support::lacks(feature& one, time_point now) noexcept {
   if (one.state == knowledge::missing && one.may_have_changed && now >= one.retry_at) {
     one.state = knowledge::unknown;
@@ -123,7 +126,7 @@ server_support::plan server_support::plan_first_use(std::size_t index, const tra
     if (in_flight.all != 0) return {step::wait};
     if (!checked_) return {step::ask_first, wire::opcode::exists, support_role::check};
     checked_ = false;
-    // A caller's write is never the test, because its outcome would be unknown.
+    // The client never tests a request type with a caller's write, because a disconnection would leave the outcome unknown.
     return {wire::is_transaction(request.type) ? step::ask_first : step::send, request.type, support_role::test};
   }
   if (request.since == oldest_apache) return {step::send, request.type, support_role::unproven};
@@ -151,7 +154,7 @@ bool server_support::answered(wire::opcode type, support_role role, errc code, s
     return disabled;
   }
   closing_ = provoked_ = true;
-  // A server that predates this type also lacks the others of that release and of later ones.
+  // A server that predates this request type also lacks the other types of the same release and of later releases.
   const int since = optional_requests[index].since;
   for (std::size_t other = 0; other != universal; ++other) {
     const bool implied =
@@ -164,7 +167,7 @@ bool server_support::answered(wire::opcode type, support_role role, errc code, s
 bool server_support::lost(wire::opcode type, support_role role, bool promptly, time_point now) noexcept {
   if (closing_ || role == support_role::flags) return false;
   if (role == support_role::check) {
-    // Connections end even without an optional request, so the earlier tests prove nothing.
+    // Even a plain read has lost its connection, so the disconnections during earlier tests prove nothing.
     for (auto& one : features_) {
       if (one.state == knowledge::unknown) one.hang_ups = 0;
     }
@@ -176,7 +179,7 @@ bool server_support::lost(wire::opcode type, support_role role, bool promptly, t
   one.counted = provoked_ = true;
   if (one.losses < suspicious_losses(index)) ++one.losses;
   if (role != support_role::test || ++one.hang_ups < conclusive_hang_ups) return false;
-  // When the type is tried again, a single test decides.
+  // `hang_ups` stays one below the limit, so that a single failed test is enough when the type is tried again.
   one = {.state = knowledge::missing,
          .losses = one.losses,
          .hang_ups = conclusive_hang_ups - 1,

@@ -16,8 +16,8 @@ namespace zkr::detail {
 enum class support_role : std::uint8_t {
   none,
   unproven,  ///< The server has not yet answered a request of this type on this connection.
-  trial,     ///< The same, and the server may well close the connection. No write is in flight beside it.
-  test,      ///< It is in flight alone, directly after a check, so it has probably caused any disconnection.
+  trial,     ///< Like `unproven`, but a disconnection is likely, so no write is in flight with it.
+  test,      ///< The request is sent alone after a `check`, so it has probably caused any disconnection.
   check,     ///< A read of the root, in flight alone. It shows whether the connection works.
   flags,     ///< A read of ClickHouse Keeper's feature flags, in flight alone.
 };
@@ -40,7 +40,7 @@ struct traffic {
 ///   missing only after two tests in a row have ended that way, and only if no server has ever answered it.
 class server_support {
  public:
-  /// The shortest time for which a type stays missing if asking for it costs a connection.
+  /// The least time before the client retries a missing request type, if a failed try costs a connection.
   static constexpr duration retry_after = std::chrono::minutes(10);
 
   /// What to do with the request at the head of the queue.
@@ -49,7 +49,7 @@ class server_support {
       send,
       wait,       ///< Ask again after the next reply.
       reject,     ///< The server lacks the type, and nothing can replace it.
-      ask_first,  ///< Send a request of the client's own with this role, and ask again after its reply.
+      ask_first,  ///< First send a probe with the plan's role, and ask again after its reply.
     };
     step what = step::send;
     wire::opcode type = wire::opcode::notification;  ///< The type to send, which may be a replacement.
@@ -61,10 +61,10 @@ class server_support {
   void connected(bool keeper, bool exact_zxid) noexcept;
   [[nodiscard]] plan next(wire::opcode type, const traffic& in_flight, time_point now) noexcept;
 
-  /// Takes the server's reply to a request with a role. `data` is that of a successful read.
+  /// Learns from the reply to a request whose support_role is not `none`. `data` is the result of a successful read.
   /// @return true if the reply says that the server lacks the type.
   bool answered(wire::opcode type, support_role role, errc code, std::string_view data, time_point now) noexcept;
-  /// Notes that the connection ended while a request with a role was in flight.
+  /// Records that the connection ended while a request was in flight whose support_role is not `none`.
   /// @param promptly  false if the server had been silent for a long time.
   /// @return true if the type now counts as missing.
   bool lost(wire::opcode type, support_role role, bool promptly, time_point now) noexcept;
@@ -85,18 +85,18 @@ class server_support {
  private:
   enum class knowledge : std::uint8_t {
     unknown,
-    proven,    ///< On this connection.
-    disabled,  ///< On this connection. Asking again on the next one costs nothing.
-    missing,   ///< Asking again would cost a connection.
+    proven,    ///< The server has answered the type on this connection.
+    disabled,  ///< The server rejects the type on this connection. A later try costs nothing.
+    missing,   ///< The server lacks the type. Another try would cost a connection.
   };
   struct feature {
     knowledge state = knowledge::unknown;
     std::uint8_t losses = 0;        ///< Consecutive connections that ended before the first reply to this type.
     std::uint8_t hang_ups = 0;      ///< Consecutive tests that ended with a closed connection.
     bool counted = false;           ///< Whether `losses` includes this connection.
-    bool may_have_changed = false;  ///< Whether a connection has ended for another reason since it went missing.
+    bool may_have_changed = false;  ///< Whether an unrelated disconnection may mean that the server was upgraded.
     time_point retry_at = {};
-    bool was_answered = false;  ///< On any connection.
+    bool was_answered = false;  ///< Whether any server has ever answered the type.
   };
 
   void take_keeper_flags(std::string_view flags) noexcept;

@@ -13,7 +13,7 @@ error missing_default_acl(std::string_view operation) {
                "open to the URI; only from_env reads ZKR_DEFAULT_ACL");
 }
 
-/// The scheme ensemble only checks the name of the ensemble.
+/// Whether the entry authenticates the client. The scheme `ensemble` does not, because it only checks the ensemble's name.
 bool gives_identity(const auth_entry& entry) { return entry.scheme != "ensemble"; }
 
 }  // namespace

@@ -5,9 +5,9 @@
 
 #include "zkrecipes/client_options.hpp"
 
-// A client with credentials must choose client_options::default_acl. The open ACL would leak its data, and
-// creator_all_acl() would lock out its peers. The check comes with the credentials, and not with the first create, which a
-// standby may reach only at a failover.
+// A client with credentials must set client_options::default_acl, because no default is safe. The open ACL would leak its
+// data, and creator_all_acl() would lock out its peers. The client checks this as soon as it gets credentials, because a
+// standby may not create its first znode until a failover.
 namespace zkr::detail {
 
 /// Whether the options give the client an identity other than its address.

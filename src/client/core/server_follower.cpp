@@ -88,7 +88,7 @@ class server_follower final : public session_listener, public std::enable_shared
     // Servers may describe the same configuration differently, each with another address for itself. If each description
     // replaced the list, the client could move from server to server forever.
     const bool is_new = followed_.empty() || version_of(text) != version_of(followed_);
-    // The certificates may match only the names that the user has given.
+    // If TLS verifies host names, keep the user's servers, because the certificates may match only those names.
     const bool may_remove = is_new && !(tls && tls->check_names);
     // Name lookups and probes take time. The thread does not keep the client alive meanwhile.
     auto change = [weak = weak_from_this(), to = client_, current = client->read(&session_manager::servers),

@@ -8,7 +8,7 @@
 namespace zkr::detail {
 namespace {
 
-/// Makes one request to close the session. Its timer keeps it alive until close(), and from then on the transport does.
+/// Sends one request to close a session. Its timer keeps this object alive until close(), and the transport does so afterwards.
 class session_closer final : public transport::sink, public std::enable_shared_from_this<session_closer> {
  public:
   session_closer(std::shared_ptr<client_core> core, const transport::factory& make, const second_close& plan,

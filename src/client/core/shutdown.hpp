@@ -14,7 +14,7 @@ namespace zkr::detail {
 /// A client passes through these phases in order. It may skip `storing`.
 enum class shutdown_phase : std::uint8_t {
   open,
-  storing,  ///< The client is closed for the application, but it keeps its session for the accepted work.
+  storing,  ///< The client rejects the application's calls, but keeps its session until recipes finish their writes.
   closing,  ///< All grants and calls have ended, and a transport is closing the session.
   closed,
 };
@@ -35,18 +35,18 @@ class shutdown_state {
     if (std::exchange(phase_, next) == shutdown_phase::open) began_ = now;
   }
 
-  /// @param on_close Tells work that does not end by itself to finish now. It may be empty. take_close_callbacks() returns it.
+  /// @param on_close Tells work that would not end by itself to finish now. It may be empty. See take_close_callbacks().
   [[nodiscard]] ticket add_work(task on_close) {
     work_.emplace(++last_ticket_, std::move(on_close));
     return last_ticket_;
   }
-  /// Returns the work's unused `on_close`.
+  /// Removes the work, and returns its `on_close` if that has not been called.
   [[nodiscard]] task finish_work(ticket which) {
     const auto found = work_.extract(which);
     ZKRECIPES_EXPECT(!found.empty());
     return std::move(found.mapped());
   }
-  /// Whether there is accepted work, and the servers still respond.
+  /// Whether recipes still have writes to finish, and the servers still respond.
   [[nodiscard]] bool has_to_store(time_point now) const noexcept { return !work_.empty() && !is_silent(now); }
   [[nodiscard]] bool has_stored() const noexcept { return is(shutdown_phase::storing) && work_.empty(); }
   [[nodiscard]] std::vector<task> take_close_callbacks() {

@@ -86,7 +86,7 @@ result<T> blocking(const operations& self, std::string_view what, Start start, c
   });
 }
 
-/// The asynchronous form of such a function.
+/// The asynchronous form of a function that is called as `start(core, args..., handler, delivery, wait)`.
 template <typename T, typename Start, typename... Args>
 void handled(const operations& self, std::string_view what, handler<T> done, Start start, const call_options& wait,
              Args&&... args) {

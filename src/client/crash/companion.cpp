@@ -77,7 +77,7 @@ result<std::shared_ptr<companion>> companion::start(const client_options& option
   if (::getpid() == 1) return std::shared_ptr<companion>();
   const auto program = find_companion();
   if (!program) return program.error();
-  // This process opens the pidfd itself, so it cannot refer to a later process with the same PID.
+  // This process opens its own pidfd for the companion, so the pidfd cannot refer to a later process with the same PID.
   const descriptor self = platform::open_own_pidfd();
   if (!self) return companion_failure("pidfd_open, which requires Linux 5.3, failed", errno);
   std::array ends{-1, -1};

@@ -33,7 +33,8 @@ class companion {
   /// @param hosts  the server list, without a chroot.
   void set_servers(const std::string& hosts);
   void set_auth(const std::vector<auth_entry>& auth);
-  /// Sends nothing more. If the session has ended, the companion exits. Otherwise it still closes the session if this process exits soon.
+  /// Stops sending to the companion. If the session has ended, the companion exits. Otherwise the companion still closes
+  /// the session if this process exits soon.
   void disconnect(bool session_has_ended) noexcept;
 
  private:

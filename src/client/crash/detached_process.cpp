@@ -42,7 +42,8 @@ ZKRECIPES_NOT_INSTRUMENTED int run_grandchild(void* argument) {
   return 127;
 }
 
-/// execve() resets a process's exit signal to SIGCHLD. So the caller's own child, which has none, must not call it.
+/// Starts a grandchild, which runs the program. The caller's own child has no exit signal, and execve() would reset that to
+/// SIGCHLD, so this child must not call execve() itself.
 ZKRECIPES_NOT_INSTRUMENTED int run_intermediate(void* argument) {
   auto* const request = static_cast<spawn_request*>(argument);
   if (platform::clone_process(run_grandchild, request->grandchild_stack, CLONE_VM | CLONE_VFORK | SIGCHLD, request) <

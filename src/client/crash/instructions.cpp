@@ -69,7 +69,7 @@ struct instruction_reader {
   }
 };
 
-/// Defines the format, for both directions.
+/// Defines the packet format, for both encoding and decoding.
 template <typename Archive, typename Instructions>
 void transfer_instructions(Archive& archive, Instructions& instructions) {
   auto& options = instructions.options;

@@ -23,7 +23,7 @@ class session_record {
   [[nodiscard]] const std::optional<session_ticket>& predecessor() const noexcept { return predecessor_; }
   /// Records the client's session. @return false if the file cannot be written.
   [[nodiscard]] bool write(std::int64_t id, const session_ticket::password& password);
-  /// Unlocks the file. The client must not hold anything from now on.
+  /// Unlocks the file. From now on, the client must not hold any lock or leadership.
   void unlock() noexcept { file_->unlock(); }
   /// Erases the record of a session that has ended, unless the next client has replaced it.
   void erase() noexcept { file_->erase(); }

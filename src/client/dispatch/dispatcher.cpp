@@ -100,8 +100,8 @@ void dispatcher::post_to_loss_thread(unique_function<void()> task) {
   post_counted(runtime().loss_clock(), &counts::loss_tasks, std::move(task));
 }
 
-// Both threads may be handling a timer or a reply, which is not counted as work. A counted task is queued after it, so
-// waiting for that task covers it too.
+// The scheduler and the loss thread may be handling a timer or a reply, which work_count does not count. An empty task is
+// posted to each thread and is counted, so waiting for these tasks also waits for that handling.
 void dispatcher::complete_open_soon(std::weak_ptr<void> owner) {
   post_to_loss_thread({});
   post_counted(runtime().clock(), &counts::tasks, [this, work = work_, owner = std::move(owner)] {
@@ -148,7 +148,7 @@ bool dispatcher::in_internal_work() const noexcept {
          inner_strand_->runs_here() || step_strand_->runs_here();
 }
 
-// The caller cannot wait for the work of its own thread.
+// Waits for the client's tasks, apart from a task that this thread is running itself.
 bool dispatcher::await_tasks(time_point deadline) {
   const int own_tasks = strand_of(&runtime().dispatch())->runs_here() ? 1 : 0;
   return work_->await(deadline, [own_tasks, skips_loss = on_loss_thread()](const counts& now) {
@@ -156,7 +156,7 @@ bool dispatcher::await_tasks(time_point deadline) {
   });
 }
 
-// The handlers that complete_open() starts may open further completions.
+// Waits for the client's handlers. A handler that complete_open() runs may start further operations, which must end too.
 bool dispatcher::await_handlers(time_point deadline) {
   post_to_loss_thread({});
   post_counted(runtime().clock(), &counts::tasks, {});
@@ -171,7 +171,7 @@ bool dispatcher::await_handlers(time_point deadline) {
 }
 
 void dispatcher::retire() noexcept {
-  if (in_internal_work()) return;  // Such work destroys only clients that the application no longer owns.
+  if (in_internal_work()) return;  // Internal work destroys only clients that the application no longer owns.
   const auto fresh_deadline = [this] { return deadline_after(boot_clock::now(), shutdown_wait()); };
   const bool transports_ended = [&] {
     const auto have_ended = [](const counts& now) { return now.transports == 0; };
@@ -190,7 +190,7 @@ void dispatcher::retire() noexcept {
   const auto all = strands_;
   lock.unlock();
   if (handlers_ended) {
-    // Another thread may just have made a call. Its work must leave the scheduler while its handler still has an executor.
+    // Another thread may just have made a call. The scheduler must finish that call's work while its handler still has an executor.
     for (const auto& one : {inner_strand_, step_strand_}) (void)one->detach(fresh_deadline());
     (void)await_tasks(fresh_deadline());
   }

@@ -12,9 +12,9 @@
 
 namespace zkr::detail {
 
-/// Enforces the rule for a client's handlers, which zkrecipes/client.hpp states. The dispatcher owns the client's strands and
-/// its share of the threads. It knows every open completion, and completes them when the client closes. When the client is
-/// destroyed, it separates the strands from their executors. All members are thread-safe.
+/// Runs a client's handlers with the guarantees that zkrecipes/client.hpp states. The dispatcher owns the client's strands and a
+/// reference to the runtime's threads. It tracks every pending operation, and completes them all when the client closes. When the
+/// client is destroyed, the dispatcher detaches the strands from their executors. All members are thread-safe.
 class dispatcher {
  public:
   /// Takes the ownership of the threads out of `options`, and gives the options an observer if they have none.
@@ -22,7 +22,7 @@ class dispatcher {
 
   /// Returns the strand of an executor on this client. Null stands for the client's own executor.
   [[nodiscard]] std::shared_ptr<strand> strand_of(executor* where);
-  /// Creates a strand that runs inside strand_of(where). Until it is removed, strand_of() returns it for the result.
+  /// Creates a strand that runs inside strand_of(where). Until remove_nested_strand(), strand_of() maps the result to that strand.
   [[nodiscard]] executor& add_nested_strand(executor* where);
   void remove_nested_strand(executor& nested);
   /// The strand of recipes and subscriptions (deferred_work.hpp). Their calls do not count against `max_in_flight`.
@@ -35,14 +35,14 @@ class dispatcher {
 
   /// Adds a completion to the list of open work. Returns false if the client has been destroyed, and so cannot end it later.
   bool open(const std::shared_ptr<completion>& one, executor* where);
-  /// The client is closed. Once its recipes have reported their own errors, the dispatcher completes what is still open.
+  /// Completes the pending operations of a closed client, after its recipes have reported their own errors.
   /// @param owner It owns the dispatcher.
   void complete_open_soon(std::weak_ptr<void> owner);
   /// Calls completion::drop_handler() for all open work. Returns false if there was none.
   bool drop_open() noexcept;
-  /// Runs a task on the loss thread. The close and retire() wait for it.
+  /// Runs a task on the loss thread, which fires at_risk() and lost(). Closing the client and retire() wait for the task.
   void post_to_loss_thread(unique_function<void()> task);
-  /// retire() waits for the transports that are counted here.
+  /// Returns the counts of the client's unfinished work. retire() waits for the closing transports that are counted there.
   [[nodiscard]] work_count& work() noexcept { return *work_; }
   /// Ends the use of the threads and executors, for client::~client(). Call it after the client has been closed.
   void retire() noexcept;

@@ -23,7 +23,7 @@ class gate {
     if (state_.exchange(opened) == waited_for) ask_kernel(FUTEX_WAKE_PRIVATE, INT_MAX, nullptr);
   }
   void wait() noexcept { (void)wait_until(no_deadline); }
-  /// Returns false on timeout. Only the wait for the close of a session has such a timer of its own.
+  /// Returns false on timeout. Only the wait for a session's close uses a timeout here.
   bool wait_for(duration longest) noexcept { return wait_until(deadline_after(boot_clock::now(), longest)); }
 
  private:

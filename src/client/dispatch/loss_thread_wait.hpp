@@ -7,9 +7,9 @@
 
 namespace zkr::detail {
 
-/// Limits a wait of the loss thread for a closing client. The process may exit as soon as a client is closed, so the request
-/// needs a moment to leave. But the tokens of other clients wait meanwhile, so all such waits share 200 ms per second.
-/// Each may use half of what is left, so that a client with a silent server leaves some time to the next.
+/// Limits how long the loss thread, which fires at_risk() and lost(), waits for a closing client. Some wait is needed, because the
+/// process may exit before the close request has been sent. But the wait delays the signals of other clients, so all such waits
+/// share 200 ms per second. Each wait may use half of the rest, so that a silent server leaves time for the next client.
 class loss_thread_wait {
  public:
   loss_thread_wait() noexcept {

@@ -86,7 +86,7 @@ class thread_owner {
   [[nodiscard]] runtime* get() const noexcept { return of_.get(); }
 
  private:
-  /// A forked child has none of the threads, and its descriptors are the parent's too.
+  /// Deletes the runtime, except in a forked child. A child has none of the threads, and shares the descriptors with its parent.
   static void destroy(const threaded_runtime* which) {
     if (which->is_ours()) delete which;
   }

@@ -7,8 +7,8 @@
 
 namespace zkr::detail {
 
-/// Returns the runtime for a new client. That is `given`, unless it is null or was created before a fork, so that its
-/// threads are the parent's. In these cases it is the shared default runtime.
+/// Returns `given` as the runtime for a new client. Returns the shared default runtime instead if `given` is null, or was
+/// created before a fork and so has no threads in this process.
 [[nodiscard]] std::shared_ptr<runtime> runtime_here(std::shared_ptr<runtime> given);
 
 /// Returns a pointer that keeps the runtime valid, but does not keep its threads running.
@@ -16,7 +16,7 @@ namespace zkr::detail {
 
 /// What a thread does for the clients of any runtime.
 enum class thread_role : std::uint8_t {
-  application,  ///< It is the application's, or it runs handlers and is replaced if one of them blocks.
+  application,  ///< An application thread, or a handler thread that is replaced if a handler blocks.
   internal,     ///< It is a scheduler or a reaper.
   loss,
 };

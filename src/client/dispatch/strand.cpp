@@ -118,8 +118,7 @@ void strand::report_idle(std::unique_lock<std::mutex>& lock) {
   }
 }
 
-// Unlocks the strand. If no work is left, the strand no longer counts as a task, and a detached strand releases
-// `needs_`.
+// Releases `lock`. If no work is left, the strand no longer counts as a task, and a detached strand releases `needs_`.
 void strand::leave(std::unique_lock<std::mutex> lock) {
   if (has_work() || origin_.inherited()) return;
   const auto released = detached_ ? std::move(needs_) : nullptr;
@@ -151,7 +150,8 @@ void strand::kick() {
   if (!hand_to_executor()) drain();
 }
 
-// The destructors of the work may push more, which is dropped too. It would otherwise run inside them, if the strand is detached.
+// Destroys the queued work without running it. Work that those destructors push is dropped too, because a detached strand
+// would otherwise run it inside the destructors.
 void strand::drop() {
   std::unique_lock lock(mutex_);
   while (serving_ == 0 && !waiting_.empty()) {
@@ -166,7 +166,7 @@ void strand::drop() {
 }
 
 void strand::run_batch(std::unique_lock<std::mutex>& lock) {
-  constexpr std::size_t few_handlers = 4;  // The requests of this many handlers are sent at once, without batching.
+  constexpr std::size_t few_handlers = 4;  // Up to this many handlers send their requests at once, without batching.
   ZKRECIPES_EXPECT(!is_running_ && running_.empty());
   is_running_ = true;
   running_.swap(waiting_);

@@ -17,8 +17,8 @@
 
 namespace zkr::detail {
 
-/// Counts what one client still has to do on the library's threads. Work that causes other work is counted until that other
-/// work has been counted, so a count of zero means that nothing more will happen. All members are thread-safe.
+/// Counts what one client still has to do on the library's threads. A task that starts further work stays counted until the
+/// new work is counted, so a count of zero means that nothing more will happen. All members are thread-safe.
 class work_count {
  public:
   struct counts {
@@ -94,16 +94,16 @@ class strand final : public executor, public std::enable_shared_from_this<strand
   }
   /// A strand can be the executor of another strand.
   void execute(unique_function<void()> work) override { run(std::move(work)); }
-  /// Calls `start`, and runs the strand's work on this thread until the function that `start` has received is called, on any
-  /// thread. Meanwhile the executor starts none of the work.
+  /// Calls `start` with a completion function, and runs the strand's work on this thread until any thread calls that
+  /// function. Meanwhile the executor starts none of the work.
   void serve(unique_function<void(unique_function<void()>)> start);
 
   /// Returns true if this thread is running the strand's work.
   [[nodiscard]] bool runs_here() const noexcept;
   /// Calls `then` as soon as all work has run or was dropped, which may be inside this call. `then` must not run user code.
   void when_idle(unique_function<void()> then);
-  /// Stops using the executor. A task that the executor already has runs all the work that waits by then. Without such a
-  /// task, kick() runs the work itself. Returns false if a call of the executor is still running at the deadline.
+  /// Stops using the executor. If the executor already has a task of this strand, that task still runs all waiting work.
+  /// Otherwise kick() runs the work itself. Returns false if a call into the executor is still running at the deadline.
   [[nodiscard]] bool detach(time_point deadline);
 
  private:
@@ -131,7 +131,7 @@ class strand final : public executor, public std::enable_shared_from_this<strand
   std::shared_ptr<void> needs_;                   // guarded by mutex_
   std::vector<unique_function<void()>> on_idle_;  // guarded by mutex_
   std::vector<unique_function<void()>> waiting_;  // guarded by mutex_
-  bool has_visit_ = false;   // guarded by mutex_: the executor has a visit that has not begun, or is about to get one
+  bool has_visit_ = false;   // guarded by mutex_: a task that drains the strand is being posted, or has not yet begun
   bool is_running_ = false;  // guarded by mutex_
   bool is_counted_ = false;  // guarded by mutex_
   int serving_ = 0;          // guarded by mutex_: the threads in serve()

@@ -23,7 +23,7 @@ std::shared_ptr<const grant> detail::borrow(const grant& held) {
 void grant_slot::set(const grant& held) {
   auto& own = shown_.get();
   const std::scoped_lock lock(own.mutex);
-  // The test is under the mutex, so that a successor cannot set its grant in between.
+  // held() is tested under the mutex, so that a successor cannot store its grant between the test and the assignment.
   if (held.held() || !held.valid()) own.state = detail::grant_access::state(held);
 }
 

@@ -10,8 +10,8 @@ using std::chrono::milliseconds;
 void lease::history::add(const link& one, duration least_step) noexcept {
   if (size_ > 0) {
     const link& last = links_[size_ - 1];
-    if (one.touched <= last.touched) return;              // It proves no more than the last link.
-    if (one.touched - last.touched < least_step) return;  // A busy client would push out the older links.
+    if (one.touched <= last.touched) return;              // The new entry proves no more than the last.
+    if (one.touched - last.touched < least_step) return;  // A busy client would push out the older entries.
   }
   if (size_ == capacity) {
     std::move(links_.begin() + 1, links_.end(), links_.begin());
@@ -28,7 +28,7 @@ time_point lease::history::best(time_point limit) const noexcept {
 }
 
 void lease::apply(const settings& given) noexcept {
-  // A new ZooKeeper leader returns to the timeout of the session's creation, so only the shortest one so far is safe.
+  // Keep the shortest timeout so far, because a new ZooKeeper leader reverts to the timeout with which the session was created.
   const auto smallest =
       settings_.timeout == duration::zero() ? given.timeout : std::min(settings_.timeout, given.timeout);
   settings_ = given;
@@ -69,12 +69,13 @@ void lease::request_acked(time_point submitted, time_point received) noexcept {
 }
 
 void lease::transaction_acked(time_point submitted, time_point received) noexcept {
-  // A reconnect touches the session at the leader itself. This commit shows that the leader is still in office.
+  // A reconnect renews the session at the ZooKeeper leader itself. This commit shows that the leader had not been deposed.
   if (reattach_submitted_ != time_point::min()) {
     extend(reattach_submitted_);
     reattach_submitted_ = time_point::min();
   }
-  // A transaction can play all three roles, each in another chain.
+  // A renewal needs a request j and two later transactions k1 and k2 (lease.hpp). One transaction can serve as each of
+  // them, for three different renewals.
   extend(first_transactions_.best(submitted));                                                     // as k2
   if (const auto touched = requests_.best(submitted - spacing()); touched != time_point::min()) {  // as k1
     first_transactions_.add({touched, received}, duration(1));
@@ -82,18 +83,20 @@ void lease::transaction_acked(time_point submitted, time_point received) noexcep
   request_acked(submitted, received);  // as j
 }
 
-// The leader pings every half tick, and T is at least two ticks. The 20 ms allow for a ping that is sent late.
+// The spacing must exceed the interval of the ZooKeeper leader's pings. The leader pings every half tick, and the session
+// timeout is at least two ticks (four with `tick_is_quarter`). The 20 ms allow for a ping that is sent late.
 duration lease::spacing() const noexcept {
   return settings_.timeout / (settings_.tick_is_quarter ? 8 : 4) + milliseconds(20);
 }
 
-// With S/4, a lease has to last for S and two intervals. That leaves as much of it as the S of `tick_time` does.
+// A long session is renewed four times per spacing(), so its lease has to last for only one spacing and two intervals. That
+// leaves as much of the lease as the shorter spacing of the option `tick_time` does.
 duration lease::interval() const noexcept {
   return settings_.timeout >= long_timeout && !settings_.tick_is_quarter ? spacing() / 4 : spacing();
 }
 
-// A renewal rests on the one before it, so a lease has to last for two spacings. The history may have
-// kept a slightly older request instead of that one.
+// Each renewal counts from the submission of the previous one, so two spacings of the lease are used up. A further 1/32 of
+// the timeout is subtracted, because the history may have kept only a request that is that much older.
 duration lease::reserve() const noexcept {
   return std::max(duration::zero(), settings_.timeout - settings_.margin - 2 * spacing() - settings_.timeout / 32);
 }
@@ -111,7 +114,7 @@ bool lease::link_ready(time_point now, time_point beyond) const noexcept {
          reaches(requests_.best(now - spacing()));
 }
 
-// The oldest j that would give a longer lease is the first one that a k1 can rest on.
+// Finds the oldest acknowledged request that would give a longer lease. A renewal can use it one spacing() after its reply.
 time_point lease::renewable_at(time_point now) const noexcept {
   for (const auto& one : requests_.all()) {
     if (one.touched + settings_.timeout - settings_.margin > std::max(now, valid_until_))
@@ -120,7 +123,8 @@ time_point lease::renewable_at(time_point now) const noexcept {
   return no_deadline;
 }
 
-// Each recorded j extends the lease S after its reply, which helps only if more than `least` is left at that time.
+// Each recorded request can extend the lease one spacing() after its reply. That helps only if more than `least` of the
+// lease is left at that time.
 bool lease::can_keep(time_point now, duration least) const noexcept {
   if (valid_until_ <= now + least) return false;
   auto until = std::max(valid_until_, reattach_submitted_ + settings_.timeout - settings_.margin);

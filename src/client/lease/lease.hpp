@@ -30,10 +30,11 @@ class lease {
   struct settings {
     duration timeout{};            ///< T, as negotiated.
     duration margin{};             ///< A value below T/10 counts as T/10.
-    bool tick_is_quarter = false;  ///< The option `tick_time` is at most T/4, which allows a shorter S.
+    bool tick_is_quarter = false;  ///< Whether the option `tick_time` is at most T/4, which halves spacing().
   };
 
-  /// From this timeout on, the client renews four times per S. That costs little more than the default timeout does.
+  /// From this session timeout on, the client renews four times per spacing(). That costs little more than renewals at the
+  /// default timeout do.
   static constexpr duration long_timeout = std::chrono::seconds(30);
 
   /// Starts the lease of a new session. The leader has committed its creation, so the handshake alone is a proof.
@@ -41,7 +42,7 @@ class lease {
   /// The session has been resumed on a new connection. The first transaction that is acknowledged on it extends the
   /// lease, counted from the handshake. If the server has negotiated a shorter T, the lease may shrink at once.
   void reattached(const settings& given, time_point handshake_submitted) noexcept;
-  /// The lease keeps its end, but the requests of the lost connection can no longer serve as j or k1.
+  /// The lease keeps its end, but the requests of the lost connection can no longer contribute to a renewal.
   void disconnected() noexcept;
   /// Records the reply to a read, ping or sync on this connection.
   void request_acked(time_point submitted, time_point received) noexcept;
@@ -52,28 +53,31 @@ class lease {
   [[nodiscard]] time_point valid_until() const noexcept { return valid_until_; }
   [[nodiscard]] duration timeout() const noexcept { return settings_.timeout; }
   [[nodiscard]] duration margin() const noexcept { return settings_.margin; }
-  /// Returns S, the least time between the reply to j and the submission of k1. It is about T/4.
+  /// Returns the least time from the reply to a request until a transaction can begin to prove that the ZooKeeper leader
+  /// has heard of that request. It is about a quarter of the session timeout, and is called S above.
   [[nodiscard]] duration spacing() const noexcept;
   /// The time from the reply to one renewal until the next. Safety does not depend on it.
   [[nodiscard]] duration interval() const noexcept;
-  /// The least that is left of a healthy holder's lease when a renewal begins, whatever the interval.
+  /// Returns the least lease time that a healthy holder has left when a renewal begins, for any interval().
   [[nodiscard]] duration reserve() const noexcept;
   /// Whether the reply to one transaction that is sent at `now` would extend the lease by more than `by`.
   [[nodiscard]] bool transaction_extends(time_point now, duration by = duration::zero()) const noexcept;
-  /// Whether a transaction that is sent at `now` can serve as k1 or k2 for a lease that ends after `beyond`.
+  /// Whether a transaction that is sent at `now` can be one of the two (k1 or k2) that extend the lease past `beyond`.
   [[nodiscard]] bool link_ready(time_point now, time_point beyond) const noexcept;
-  /// Returns the earliest time from `now` on at which transactions can extend the lease, or no_deadline without a j.
+  /// Returns the earliest time from `now` on at which transactions can extend the lease. Returns no_deadline if no
+  /// acknowledged request is recent enough to base a renewal on.
   [[nodiscard]] time_point renewable_at(time_point now) const noexcept;
-  /// Whether renewals can keep more than `least` of the lease left until a request that is sent at `now` can serve as
-  /// j.
+  /// Whether renewals can keep more than `least` of the lease left for the next spacing(). After that, a request that is
+  /// sent at `now` can be the basis of a renewal.
   [[nodiscard]] bool can_keep(time_point now, duration least) const noexcept;
 
  private:
   static constexpr std::size_t capacity = 48;
 
-  /// One link of the chain j, k1, k2. It is either a j, or a k1 together with the latest j that it can rest on.
+  /// An acknowledged step of a renewal: either the initial request (j), or the first transaction (k1) together with the
+  /// latest request that it confirms.
   struct link {
-    time_point touched;  ///< submitted(j)
+    time_point touched;  ///< When the initial request (j) was submitted.
     time_point acked;    ///< When the reply to this link's own request arrived.
   };
   /// The latest links, in the order of `acked`. Forgetting a link is safe, because it can only shorten the lease.
@@ -97,8 +101,8 @@ class lease {
   time_point valid_until_ = time_point::min();
   /// When the handshake of a reconnect was submitted. It is min() unless we wait for the first transaction after it.
   time_point reattach_submitted_ = time_point::min();
-  history requests_;            ///< The candidates for j.
-  history first_transactions_;  ///< The candidates for k1.
+  history requests_;            ///< The acknowledged requests from which a renewal can count (j).
+  history first_transactions_;  ///< The acknowledged transactions that can be a renewal's first (k1).
 };
 
 }  // namespace zkr::detail

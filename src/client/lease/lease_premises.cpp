@@ -9,9 +9,9 @@
 namespace zkr::detail {
 namespace {
 
-/// The default session timeout. It is two ticks of 10 s, and costs no probe.
+/// A session timeout of at least this default is accepted without probing the servers. It covers two ticks of up to 10 s.
 constexpr duration unprobed_timeout = std::chrono::seconds(20);
-/// Limits the probes on one connection for which no grant waits, because a server may never reply to `conf`.
+/// Limits the probes per connection while no grant waits for them, because a server may never reply to `conf`.
 constexpr int max_optional_probes = 3;
 
 }  // namespace

@@ -14,11 +14,11 @@ class lease_premises {
  public:
   explicit lease_premises(std::optional<duration> stated_tick) : stated_tick_(stated_tick) {}
 
-  /// Only an ensemble elects a leader, which starts an epoch in the upper half of the zxids.
+  /// Infers from a zxid whether the servers are an ensemble. Only a leader election sets the epoch in the zxid's upper half.
   void saw_zxid(std::int64_t zxid) noexcept { may_be_ensemble_ = may_be_ensemble_ || (zxid >> 32U) != 0; }
   /// For simulated servers whose minimum session timeout is known to be two ticks.
   void trust_servers() noexcept { trusts_servers_ = true; }
-  /// The servers may have been restarted with other settings.
+  /// Forgets the result of earlier probes, because the servers may have been restarted with other settings.
   void session_began() noexcept {
     proven_from_ = duration::max();
     failures_ = 0;
@@ -27,7 +27,7 @@ class lease_premises {
   void count_contenders(int change) noexcept { contenders_ += change; }
   [[nodiscard]] bool has_contenders() const noexcept { return contenders_ > 0; }
 
-  /// Whether the lease may be extended, and a grant may be given.
+  /// Whether this session timeout is safe, so that the lease may be extended and grants may be delivered.
   [[nodiscard]] bool hold(duration timeout) const noexcept;
   /// Returns the message with which acquisitions fail at present, or an empty string.
   [[nodiscard]] std::string refusal(const lease& of, time_point now) const;

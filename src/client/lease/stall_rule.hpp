@@ -28,7 +28,7 @@ class stall_rule {
     return std::max(at, not_before_);
   }
 
-  /// The server has sent bytes that the heartbeat has to wait for. Its time to answer starts again.
+  /// Restarts the server's time to answer, because it has sent part of a reply that precedes the heartbeat's reply.
   void heard(time_point now) noexcept { heard_ = now; }
 
   /// Records that the client has left the server.

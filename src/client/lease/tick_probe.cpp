@@ -9,7 +9,7 @@
 namespace zkr::detail {
 namespace {
 
-/// Its timer owns it. Destroying it closes its connection, which drops the handlers.
+/// Finds out the servers' tickTime. The probe's timer owns this object. Destroying it closes the connection and drops the handlers.
 class tick_probe : public std::enable_shared_from_this<tick_probe> {
  public:
   tick_probe(transport::dialer dial, scheduler& clock, duration timeout, std::optional<duration> tick,

@@ -6,7 +6,7 @@
 
 namespace zkr::detail {
 
-/// Two ticks of Apache's sample configuration. A session this long counts as sound until a known tick contradicts that.
+/// Two ticks of Apache's sample configuration. A session timeout this long counts as safe, unless the tick is known to be longer.
 inline constexpr duration presumed_two_ticks = std::chrono::seconds(4);
 
 /// Whether a session timeout is long enough for a lease. On an ensemble, it must be at least two ticks.
@@ -16,7 +16,8 @@ struct tick_verdict {
   std::optional<duration> tick = std::nullopt;  ///< The servers' tickTime, if it is known.
 };
 
-/// Finds the verdict on further connections to the client's server. docs/design/leases.md explains the steps.
+/// Finds out whether the session timeout is at least two ticks, over extra connections to the client's server.
+/// docs/design/leases.md explains the steps.
 ///
 /// @param stated_tick  The client's option `tick_time`.
 /// @param done         Is called once, on the thread of `clock`.

@@ -9,8 +9,8 @@ namespace zkr::detail {
 /// How long a client may keep sending the ID of a session that it cannot use. Each such handshake renews the session.
 [[nodiscard]] constexpr duration period_of_attempts(duration session_timeout) noexcept { return session_timeout / 2; }
 
-/// Whether the next request to close a session does without credentials. Few servers need any for that, and bad ones would
-/// end the connection first, so only every second request carries them.
+/// Whether the next request to close a session is sent without credentials. Few servers need credentials for a close, and
+/// bad credentials would end the connection before the close. So only every second request carries them.
 [[nodiscard]] constexpr bool closes_anonymously(unsigned earlier_requests) noexcept {
   return earlier_requests % 2 == 0;
 }

@@ -28,31 +28,32 @@ class earlier_session {
 
   earlier_session(const session_identity& which, aim what) noexcept : identity_(which), aim_(what) {}
 
-  /// Starts a period of attempts.
+  /// Starts a period in which the client may send this session's ID in handshakes.
   void allow_attempts(time_point now, duration session_timeout) noexcept {
     ++periods_;
     period_ends_ = deadline_after(now, period_of_attempts(session_timeout));
   }
-  /// Decides whether the next transport is a probe or an attempt.
+  /// Decides whether the next transport asks for this session, or only probes the servers with a new, throwaway session.
   void begin_transport(time_point now) noexcept { probing_ = now >= period_ends_; }
-  /// The servers still have the session, and are asked to close it. Only the next attempt shows whether they did.
+  /// Records a request to close the session, which the servers still have. Only the next handshake shows whether it has worked.
   void close_requested() noexcept { ++close_requests_; }
 
   [[nodiscard]] const session_identity& identity() const noexcept { return identity_; }
   [[nodiscard]] bool is_to_resume() const noexcept { return aim_ == aim::resume; }
   [[nodiscard]] bool probing() const noexcept { return probing_; }
   [[nodiscard]] time_point period_ends() const noexcept { return period_ends_; }
-  /// Whether the transport is to do without credentials.
+  /// Whether the transport must connect without credentials.
   [[nodiscard]] bool anonymous() const noexcept {
     return aim_ == aim::close && (probing_ || closes_anonymously(close_requests_));
   }
-  /// Whether the client should leave the session to its timeout.
+  /// Whether the client should give up, and let the session expire by its timeout.
   [[nodiscard]] bool exhausted(time_point now) const noexcept {
     return close_requests_ >= most_close_requests || (periods_ >= most_periods && now >= period_ends_);
   }
 
  private:
-  /// This many periods last as long as a session that no attempt has reached: its timeout plus a tick.
+  /// The client gives up after this many periods of attempts. Together they last as long as a session that no handshake
+  /// renews, which is its timeout plus a tick.
   static constexpr unsigned most_periods = 3;
   static constexpr unsigned most_close_requests = 20;
 

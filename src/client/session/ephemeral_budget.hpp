@@ -32,18 +32,19 @@ class ephemeral_budget {
   [[nodiscard]] std::size_t used() const noexcept { return state_.counted + state_.reserved; }
   [[nodiscard]] bool has_paths() const noexcept { return state_.counted != 0; }
   [[nodiscard]] bool may_own_any() const noexcept { return state_.inherited || used() != 0; }
-  /// False if the client knows that the session does not own the znode, unless the session comes from another process.
+  /// Whether the session may own the znode, according to this client's requests. Znodes that another process has created in
+  /// a resumed session are not covered.
   [[nodiscard]] bool may_own(std::string_view path) const {
     return state_.paths.contains(path) || unnamed_prefix(path);
   }
 
   /// Reserves room for a request that is about to be sent. Returns false if there is none, or if that is not known yet.
   [[nodiscard]] bool reserve(std::size_t bytes) noexcept;
-  /// The request has been answered, or was not sent.
+  /// Frees a reservation, after its request has been answered or was not sent.
   void release(std::size_t bytes) noexcept { state_.reserved -= bytes; }
-  /// The session owns the znode, or may own it.
+  /// Counts a znode that the session owns, or may own.
   void add(std::string_view path);
-  /// The reply to a sequential create was lost, so the znode's name is unknown.
+  /// Counts a sequential create whose reply was lost, so that the znode's name is unknown.
   void add_unnamed(std::string_view prefix);
   /// Records that the session owns the znode. If the path matches a lost sequential create, returns that create's
   /// prefix.
@@ -71,7 +72,7 @@ class ephemeral_budget {
   void take_answer(const query& asked, const answer& found);
 
  private:
-  /// The prefix of the unnamed znode that could have this path, if any.
+  /// Returns the prefix of a sequential create whose reply was lost and that could have made this path, if any.
   [[nodiscard]] std::optional<std::string_view> unnamed_prefix(std::string_view path) const;
   void name_children(const std::string& parent, const std::vector<std::string>& names);
 
@@ -84,9 +85,10 @@ class ephemeral_budget {
     bool inherited = false;
     std::deque<query> to_ask;
     std::size_t asked = 0;
-    std::size_t freed = 0;  ///< By the latest recount.
+    std::size_t freed = 0;  ///< The bytes that the latest recount has freed.
     time_point recounted_at = time_point::min();
-    time_point rested_at = time_point::min();  ///< Each recount moves this time forward; see begin_recount().
+    /// The state of the rate limit on recounts. Each recount moves this time forward; see begin_recount().
+    time_point rested_at = time_point::min();
   };
 
   const std::size_t limit_;

@@ -36,7 +36,8 @@ std::size_t ephemeral_cost(const wire::request& request, const ephemeral_budget&
   return sum;
 }
 
-// A lower max_request_bytes says that the servers' jute.maxbuffer is lower. The margin is the one between the two defaults.
+// Returns the limit on the total size of the session's ephemeral paths. A lowered max_request_bytes implies a lower
+// jute.maxbuffer, so the limit stays below it, by the same margin as between the defaults of the two options.
 std::size_t ephemeral_limit(const client_options& options) noexcept {
   const client_options defaults;
   if (options.max_request_bytes >= defaults.max_request_bytes) return options.max_ephemeral_bytes;
@@ -145,8 +146,8 @@ void ephemeral_ledger::count_create(const wire::create_request& create, bool is_
   creates_in_doubt_ = creates_in_doubt_ || made == nullptr;
   expects_late_copy_ = expects_late_copy_ || (made == nullptr && is_of_recipe);
   const bool sequential = is_ephemeral_sequential(create);
-  // A prefix with a machine's UUID identifies one znode, so a further attempt replaces the lost one. Any other prefix
-  // may have several znodes in use, until its recipe calls disown().
+  // A prefix that contains a recipe's UUID identifies one znode, so a retry replaces the lost create in the count. Any
+  // other prefix may have several znodes in use, until its recipe calls disown().
   const bool is_unique = sequential && is_of_recipe && recipe_znodes_.is_marked(create.path);
   if (is_unique) budget_.remove_unnamed(create.path);
   if (sequential && made == nullptr) {
@@ -157,7 +158,8 @@ void ephemeral_ledger::count_create(const wire::create_request& create, bool is_
   if (!is_of_recipe) {
     recipe_znodes_.disown(path);
   } else if (made != nullptr || !budget_.may_own(path)) {
-    // Otherwise the create may have failed because a znode that is in use exists.
+    // This is skipped for a lost create at a path that the session may own already. That create may have failed, and the
+    // existing znode may be in use.
     recipe_znodes_.created(path, last_zxid);
   }
   budget_.add(path);
@@ -184,7 +186,7 @@ void ephemeral_ledger::adopt(std::string_view path) {
 
 void ephemeral_ledger::count_deletion(const call& by, std::string_view path, errc code) {
   if (code != errc::ok && code != errc::no_node) return;
-  // A recipe may delete the znode of a lost create without having adopted it.
+  // After a sequential create has lost its reply, a recipe may delete the znode without having called adopt().
   if (code == errc::ok && by.internal) (void)budget_.name(path);
   if (budget_.remove(path)) recipe_znodes_.deleted(path);
 }

@@ -11,7 +11,7 @@
 
 namespace zkr::detail {
 
-/// The part of the core that follows which ephemeral znodes the session owns, from the requests and replies that pass.
+/// The part of the core that tracks which ephemeral znodes the session owns, by observing the requests and replies.
 ///
 /// It keeps their paths within `max_ephemeral_bytes`. Apache ZooKeeper 3.6 and later log the end of a session as one transaction
 /// with all of these paths, and cannot read that transaction if it is too large (ZOOKEEPER-4306). The ledger also runs the
@@ -29,9 +29,9 @@ class ephemeral_ledger {
   std::size_t release(call& one) noexcept;
   /// @param last_zxid The highest zxid of the replies before this one.
   void on_reply(call& one, const call_reply& reply, std::int64_t last_zxid);
-  /// The servers have committed a transaction of this connection, so reads show the creates that they have applied so far.
+  /// Records a commit on this connection. From now on, reads show every create that the servers have applied so far.
   void on_commit() noexcept { creates_in_doubt_ = false; }
-  /// While this is true, the core sends only urgent calls. All others wait, because the server applies requests in order.
+  /// While this is true, the core sends only urgent calls. Even calls that create nothing wait, to keep the order of requests.
   [[nodiscard]] bool holds_queue() const noexcept { return budget_.recounting() || strays_.needs_silence(); }
 
   /// Whether the end of the session would delete a znode, as far as the client can tell.
@@ -46,8 +46,8 @@ class ephemeral_ledger {
 
   /// A recipe has found this sequential znode after a lost reply, and uses it.
   void adopt(std::string_view path);
-  /// Records that a recipe will not use a znode that `creates` of its lost creates may still make. `name` is their path
-  /// or prefix.
+  /// Records that a recipe will not use the znodes that may still result from creates whose replies were lost. `creates` is
+  /// the number of those creates, and `name` is their path or prefix.
   void disown(std::string_view name, std::int64_t creates);
 
   /// See recipe_znodes::mark().
@@ -58,8 +58,8 @@ class ephemeral_ledger {
 
   struct lost_creates {
     std::int64_t count = 0;
-    /// A znode with a unique name from the same transaction. If it is set, a znode at the path may be the late copy of
-    /// an earlier create, so only a read of the marker shows that this create was applied.
+    /// The path of a uniquely named znode that the same transaction creates, if any. An earlier, delayed create may also
+    /// have made the target znode, so only a read of this marker shows that this create was applied.
     std::string marker;
   };
 
@@ -81,7 +81,8 @@ class ephemeral_ledger {
   stray_search strays_{budget_, recipe_znodes_};
   bool creates_in_doubt_ = false;   ///< An ephemeral create has lost its reply since the last commit.
   bool expects_late_copy_ = false;  ///< A recipe's create has lost its reply in this session.
-  /// The lost creates of each path whose znode a recipe would still adopt. A read that misses such a znode proves nothing.
+  /// For each path, the creates whose replies were lost and whose znode a recipe would still use. Such a create may yet be
+  /// applied, so a read that does not find the znode proves nothing.
   std::map<std::string, lost_creates, std::less<>> unresolved_;
 };
 

@@ -20,15 +20,15 @@ class recipe_znodes {
   /// The most paths and directories that are remembered. At this limit, the older half is forgotten.
   static constexpr std::size_t most_records = 4096;
 
-  /// Puts the client's mark into a random UUID.
+  /// Overwrites a part of a random UUID with digits that identify this client.
   void mark(std::string& uuid);
 
   /// A recipe has created the znode, or may have, in a transaction that is later than `zxid`.
   void created(std::string_view path, std::int64_t zxid);
-  /// The servers may create a znode with this prefix at any time in the session.
+  /// Records that a sequential create has lost its reply. The servers may still apply it at any time in the session.
   void sequential_create_lost(std::string_view prefix);
-  /// A read has shown a znode of this session. If the replies to a deletion and to the next create were both lost, its
-  /// czxid is the only sign of them.
+  /// Records that a read has shown a znode of this session. If the replies to a deletion and to the next create were both
+  /// lost, only the znode's czxid shows that they were applied.
   void seen(std::string_view path, std::int64_t czxid);
   /// The application has created the znode itself.
   void disown(std::string_view path);
@@ -39,13 +39,13 @@ class recipe_znodes {
   /// Whether the znode's name contains a UUID from mark().
   [[nodiscard]] bool is_marked(std::string_view path) const noexcept;
   [[nodiscard]] bool is_of_a_recipe(std::string_view path) const;
-  /// Whether a recipe's znode at this path may have been deleted before, or may be a late copy.
+  /// Whether a recipe's znode at this path may be a leftover: one that was deleted before, or that a delayed create has made.
   [[nodiscard]] bool may_return(std::string_view path) const;
   /// Whether a znode is older than the latest one that a recipe has created at its path.
   [[nodiscard]] bool is_superseded(std::string_view path, std::int64_t czxid) const;
   /// Returns the reads that would find the remembered deleted znodes if they reappear.
   [[nodiscard]] std::vector<ephemeral_query> places() const;
-  /// Whether places() is incomplete.
+  /// Whether records were dropped at the limit `most_records`, so that the result of places() is incomplete.
   [[nodiscard]] bool has_forgotten() const noexcept { return has_forgotten_; }
 
  private:
@@ -59,7 +59,7 @@ class recipe_znodes {
   record& use(std::string_view key);
 
   std::string mark_;
-  /// By the path of a znode without the mark, or by the directory of marked znodes, including its final slash.
+  /// The key is the znode's path. For names with a UUID from mark(), the key is the parent's path with a final slash.
   std::map<std::string, record, std::less<>> records_;
   std::uint64_t uses_ = 0;
   bool has_forgotten_ = false;

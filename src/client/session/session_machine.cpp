@@ -50,14 +50,14 @@ void session_machine::connected(const transport::session_event& event) noexcept 
 void session_machine::disconnected(time_point at) noexcept {
   if (info_.state != session_state::connected) return;
   info_.state = session_state::suspended;
-  // The transport hides the replies to its pings, which come every T/3, but the session was alive while it was
-  // connected. An idle session therefore counts from the disconnection, minus the T/3 by which the transport may have
-  // noticed it late.
+  // The loss timeout counts from the last sign of life. The transport hides the replies to its pings, which it sends every
+  // third of the session timeout. For an idle session, the last sign is therefore the disconnection, minus the third by
+  // which the transport may have noticed it late.
   const auto whole = rules_.loss_timeout.value_or(info_.timeout * 4 / 3);
   const auto last_sign = std::max(last_reply_, at - info_.timeout / 3);
   lost_at_ = deadline_after(last_sign, whole);
-  // Each handshake renews the session, so a client that gets no other replies would keep a useless session for ever. A
-  // connection that has lasted for the whole timeout has had replies to its pings.
+  // Detect a connection on which only the handshake was answered. Each handshake renews the session, so such connections would keep
+  // a useless session alive forever. A connection that has lasted for the whole timeout has had replies to its pings.
   const bool was_mute =
       has_asked_ && !was_answered_ && at < connected_at_ + info_.timeout && first_lost_at_ != no_deadline;
   mute_connections_ = was_mute ? mute_connections_ + 1 : 0;
@@ -80,7 +80,7 @@ void session_machine::over(errc cause, time_point now) noexcept {
 
 duration session_machine::reopen_delay() const noexcept {
   if (fruitless_ != 0) return std::min<duration>(100ms * (1U << std::min(fruitless_, 6U)), 5s);
-  // A server may accept sessions and end each at once. Every session costs the ensemble two transactions.
+  // Back off if a server accepts sessions and ends each at once, because every session costs the ensemble two transactions.
   if (short_lived_ < 2) return 0ms;
   return std::min<duration>(10ms * (1U << std::min(short_lived_ - 2, 9U)), info_.timeout / 4);
 }

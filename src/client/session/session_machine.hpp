@@ -25,7 +25,7 @@ namespace zkr::detail {
 class session_machine {
  public:
   struct settings {
-    /// Counted from the last sign of life. The default is 4/3 of the session timeout.
+    /// How long after its last sign of life a session counts as lost. The default is 4/3 of the session timeout.
     std::optional<duration> loss_timeout;
   };
   explicit session_machine(settings rules) : rules_(rules) {}
@@ -68,10 +68,10 @@ class session_machine {
   session_identity current_;
   std::optional<earlier_session> earlier_;
   time_point connected_at_ = {};
-  bool has_asked_ = false;                  ///< On the current connection.
-  bool was_answered_ = false;               ///< Likewise.
+  bool has_asked_ = false;                  ///< Whether a request was sent on the current connection.
+  bool was_answered_ = false;               ///< Whether a reply has arrived on the current connection.
   unsigned mute_connections_ = 0;           ///< Reconnects in a row on which only the handshake was answered.
-  time_point first_lost_at_ = no_deadline;  ///< What lost_at() was before the first of them.
+  time_point first_lost_at_ = no_deadline;  ///< The value of lost_at() before the first of those reconnects.
 };
 
 }  // namespace zkr::detail

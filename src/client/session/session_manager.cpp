@@ -43,7 +43,8 @@ transport::transport_options session_manager::transport_for(duration session_tim
       std::clamp<duration>(session_timeout / 3, milliseconds(200), milliseconds(3300)));
   how.largest_frame_bytes = options_.max_request_bytes;
   how.close_timeout = options_.close_timeout / 4;  // A stalled server must leave time to try another one.
-  // A call must have time left for another server. Short calls are no reason to give up a connection sooner.
+  // Give up on a silent server before `operation_timeout`, so that a call has time left for another server. A timeout below
+  // 15 s does not make the client give up sooner.
   how.reply_timeout = std::max<duration>(options_.operation_timeout, std::chrono::seconds(15)) / 9 * 8;
   how.tls = options_.tls;
   how.login = options_.login;
@@ -64,8 +65,8 @@ transport::transport_options session_manager::plan_transport() {
   return how;
 }
 
-// The transport derives its pauses from the timeout that it asks for, so a short one makes it try often. If only the
-// handshake arrives, the session then also expires sooner.
+// Asks for a short session timeout, because the transport derives its reconnect delays from that value. If the handshake
+// arrives but the close request does not, the session then also expires sooner.
 transport::transport_options session_manager::plan_close() const {
   ZKRECIPES_EXPECT(has_session());
   auto how = transport_for(std::min<duration>(info().timeout, std::chrono::seconds(2)));
@@ -107,7 +108,8 @@ void session_manager::close_transport(session_effects::credentials first, effect
   unused_session_.reset();
 }
 
-// Even a client that stays closed needs a transport to close an earlier session, and one for its first session after that.
+// Schedules the next transport. Even a client that does not replace lost sessions needs one to close an earlier session,
+// and another for its own first session.
 void session_manager::reopen_after(duration pause) {
   if (reopens() || machine_.earlier() || info().state == session_state::connecting) {
     out_.set_timer(core_timer::reopen, out_.now() + pause);
@@ -155,8 +157,8 @@ bool session_manager::take_earlier_session_event(const transport::session_event&
   return true;
 }
 
-// No lease is safe in a session whose timeout is unknown, because a new ZooKeeper leader or a restarted server returns to
-// the timeout of the session's creation.
+// Closes a resumed session whose original timeout is unknown. No lease would be safe in it, because a new ZooKeeper leader
+// or a restarted server reverts to the timeout with which the session was created.
 void session_manager::close_instead_of_resuming(const transport::session_event& connected) {
   out_.report(error(errc::session_lost, "connect", {},
                     "resume: the ticket lacks the session's timeout, so the client closes that session, which deletes "
@@ -220,7 +222,7 @@ void session_manager::on_chroot_created(const result<void>& outcome) {
   if (!outcome) problems_.chroot = outcome.error();
   use_connection(*std::exchange(unused_session_, std::nullopt));
   if (!outcome) return;
-  // The other session may have used another server, so this one may not have the chroot yet.
+  // The session that created the chroot may have used another server, so sync in case our server lags.
   auto request = [](const call& self) -> wire::request { return wire::sync_request{.path = self.path}; };
   out_.send(std::make_shared<own_call>("sync", "/", std::move(request)));
 }
@@ -228,7 +230,7 @@ void session_manager::on_chroot_created(const result<void>& outcome) {
 void session_manager::use_connection(transport::session_event event) {
   problems_.last_attempt.clear();
   const bool is_first = info().id == 0;
-  // The transport resumes a new session before its first use if the connection was lost during authentication.
+  // If the connection was lost during authentication, the transport reports even a new session as resumed. Correct that.
   if (is_first && !uses_ticket()) event.resumed = false;
   if (uses_ticket()) keep_timeout_of_ticket(event, is_first);
   machine_.connected(event);
@@ -240,7 +242,8 @@ void session_manager::use_connection(transport::session_event event) {
   announce(errc::ok);
 }
 
-// The handshake has asked for no more than the ticket's timeout, but a server may have a higher minSessionTimeout by now.
+// Caps the negotiated timeout at the timeout in the session ticket. The handshake has asked for no more than that, but a
+// server may have a higher minSessionTimeout by now.
 void session_manager::keep_timeout_of_ticket(transport::session_event& connected, bool is_first) {
   connected.session_timeout = std::min(connected.session_timeout, ticket_timeout_);
   if (!is_first || ticket_timeout_ >= options_.session_timeout) return;
@@ -291,7 +294,7 @@ void session_manager::on_reply(const transport::reply_info& reply) noexcept {
 void session_manager::end(errc cause, const std::string& detail) {
   if (info().state == session_state::lost || is_closed()) return;
   close_transport();
-  // No call moves from one session to the next. If the session has never begun, however, the calls can wait for the next attempt.
+  // Pending calls normally fail with their session. If the session was never established, they wait for the next attempt instead.
   const bool calls_go_on = info().id == 0 && cause != errc::auth_failed && reopens() && !uses_ticket();
   machine_.over(cause, out_.now());
   out_.set_timer(core_timer::session_loss, no_deadline);

@@ -13,7 +13,7 @@ namespace zkr::detail {
 /// How long the client waits before it retries one of the requests that precede the use of a session.
 inline constexpr duration pause_after_throttled_start = std::chrono::milliseconds(100);
 
-/// The additional effects that the session_manager needs, on the transport and on the other parts.
+/// The effects that only the session_manager needs. They act on the transport and on the core's other components.
 class session_effects : public effects {
  public:
   using credentials = std::vector<auth_entry>;
@@ -113,8 +113,9 @@ class session_manager {
   [[nodiscard]] const start_problems& problems() const noexcept { return problems_; }
 
  private:
-  /// A server rejects a client that has seen a later zxid, but only a reply is sure to carry one. A watch event is therefore
-  /// `uncovered` until the next reply. If the connection ends before that, the next one begins with a write barrier.
+  /// Tracks whether the client knows a zxid that includes its latest watch event. A server that lags behind the client's
+  /// zxid rejects the client, but only replies are sure to carry a zxid. So an event is `uncovered` until the next reply.
+  /// If the connection ends before that reply, the next connection begins with a write barrier.
   enum class event_state : std::uint8_t { covered, uncovered, awaits_barrier };
 
   [[nodiscard]] bool reopens() const noexcept { return options_.on_session_loss == session_loss::reopen; }

@@ -35,8 +35,8 @@ void stray_search::stop() {
   suspects_.clear();
 }
 
-// Without the write barrier, a lagging server could still show a znode that a request of an earlier connection has
-// deleted.
+// The search begins with a write barrier. Otherwise a lagging server could still show a znode that a request of an earlier
+// connection has deleted.
 void stray_search::begin() {
   stop();
   if (in_doubt_.empty() && !of_recipes_.has_forgotten() && of_recipes_.places().empty()) return;
@@ -89,7 +89,8 @@ bool stray_search::take_answer(const ephemeral_query& asked, const ephemeral_ans
 
 void stray_search::consider(std::string path) {
   if (!of_recipes_.may_return(path)) return;
-  // The znode with the lowest czxid is superseded if any is.
+  // Skip a znode that the session may still use, unless a recipe has recreated that path. The czxid is not known yet, so
+  // the test uses 0, which is superseded if any czxid is.
   if (owned_.may_own(path) && !of_recipes_.is_superseded(path, 0)) return;
   to_ask_.push_back({ephemeral_query::kind::exists, std::move(path)});
 }

@@ -21,7 +21,7 @@ class stray_search {
   stray_search(const ephemeral_budget& owned, const recipe_znodes& of_recipes) noexcept
       : owned_(owned), of_recipes_(of_recipes) {}
 
-  /// The reply to the deletion of a znode was lost. The next search reads the znode, which tells the client if it is gone.
+  /// Records that the reply to a deletion was lost. The next search reads the znode to find out whether it is gone.
   void deletion_in_doubt(std::string_view path);
   void session_over();
 
@@ -35,7 +35,8 @@ class stray_search {
   /// Returns false if the search has stopped, and should begin again later.
   [[nodiscard]] bool take_answer(const ephemeral_query& asked, const ephemeral_answer& found);
   [[nodiscard]] bool is_idle() const noexcept { return stage_ == stage::idle; }
-  /// Whether the client must send nothing else. A recipe could otherwise replace a stray between its check and its deletion.
+  /// Whether the client must send no other requests. Otherwise a recipe could recreate a leftover znode between its check
+  /// and its deletion, and the search would delete the new znode.
   [[nodiscard]] bool needs_silence() const noexcept { return stage_ == stage::deleting; }
 
  private:

@@ -21,8 +21,8 @@ struct field {
 
 inline constexpr std::size_t length = 36;
 
-/// The digits `c` with their hyphens are the same in all UUIDs that one client gives to its machines. The search for
-/// strays recognizes the client's znodes by them, so a recipe must leave them as they are.
+/// The digits `c`, with their hyphens, are the same in all UUIDs of one client's recipes. The search for leftover znodes
+/// (stray_search) recognizes the client's znodes by these digits, so a recipe must not change them.
 inline constexpr field client_mark{8, 11};
 
 /// In a random UUID, the group `f` starts with 8, 9, a or b. A recipe starts it with `e` as a flag. For a contender,

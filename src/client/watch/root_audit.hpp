@@ -30,7 +30,7 @@ class root_audit {
  private:
   bool started_ = false;
   std::int64_t czxid_ = 0;  ///< From the previous stat, or -1 if the root did not exist.
-  // What the events since the previous stat claim:
+  // These members hold what the events since the previous stat imply about the root.
   bool exists_ = false;
   bool replaced_ = false;      ///< The root was deleted or created.
   std::uint32_t version_ = 0;  ///< The version from which `writes_` counts.

@@ -23,14 +23,16 @@ class subscription_state {
     handler();
   }
 
-  /// Takes over the subscriber's handler, which only run() may use. cancel_and_wait() destroys it, or run() does after that.
+  /// Takes ownership of the subscriber's handler, which only run() may call. cancel_and_wait() destroys the handler. If the
+  /// handler itself has cancelled, run() destroys it after it has returned.
   void keep(std::shared_ptr<void> handler) noexcept { handler_ = std::move(handler); }
 
   [[nodiscard]] bool active() const noexcept;
   void cancel() noexcept;
-  /// cancel(), and waits until the handler is not running, unless this is the thread that runs it.
+  /// Calls cancel(), and waits until the handler is not running, unless this thread is running it.
   void cancel_and_wait() noexcept;
-  /// Stops the calls and waits like cancel_and_wait(), but leaves the source and the handler to a later call of that function.
+  /// Stops further calls of the handler, and waits like cancel_and_wait(). Only a later cancel_and_wait() notifies the
+  /// source and destroys the handler.
   void mute() noexcept;
 
  protected:

@@ -81,7 +81,8 @@ void watch_registry::end_all(watch_event_type event) {
 
 void watch_registry::set_again(std::int64_t last_zxid) {
   ZKRECIPES_EXPECT(out_.is_connected());
-  // If the last connection ended before all watches were set, some have been missing events since the connection before it.
+  // If the last connection ended before all watches were set again, keep the older zxid. Some watches have been missing
+  // events since then.
   if (unconfirmed_pieces_ == 0) missed_since_ = last_zxid;
   auto pieces = one_shot_.in_pieces(most_bytes_at_once, watch_budget::overhead_bytes + chroot_bytes_);
   unconfirmed_pieces_ = pieces.size();
@@ -106,7 +107,8 @@ void watch_registry::set_again(std::int64_t last_zxid) {
       ZKRECIPES_EXPECT(unconfirmed_pieces_ != 0);
       if (answered.code() == errc::ok) --unconfirmed_pieces_;
     });
-    // Lease renewals may pass between the pieces. Other calls may not, because a read could show a change before its event.
+    // Lease renewals may be sent between the setWatches requests. Other calls must wait, because a read could show a change
+    // before the watch event for that change.
     one->urgent = false;
     one->goes_first = true;
     one->payload.bytes = bytes;
@@ -145,7 +147,7 @@ void watch_registry::on_cleanup_timer(bool transport_sets_watches_again) {
   }
 }
 
-// Whether a request for a watch on the path is queued or in flight. A removal that follows it would undo its watch.
+// Whether a request that sets a watch on the path is queued or in flight. A removal sent after it would remove the new watch.
 bool watch_registry::is_requested(const std::string& path, bool recursive_only) const {
   bool found = false;
   const auto check = [&](const call& one) {
@@ -172,7 +174,7 @@ void watch_registry::drop_unwanted(const std::string& path) {
   }
 }
 
-// The removal keeps its place among the reads and is never retried, because it must not remove a later watch.
+// The removal is sent in order with the reads and is never retried, because it must not remove a watch that is set later.
 void watch_registry::remove_from_server(const std::string& path, bool of_children) {
   auto one = std::make_shared<own_call>("remove_watches", path, [of_children](const call& self) -> wire::request {
     constexpr std::int32_t child_watches = 1;
@@ -230,7 +232,8 @@ void watch_registry::fire_missed(const own_call& read) {
   if (code == errc::ok || code == errc::no_node) all = one_shot_.take_missed(read.path, read.stat(), rereading_);
   // Since 3.8.4 and 3.9.2, exists needs READ too. Recipes and subscriptions read again, and so report the error.
   if (code == errc::no_auth) all = one_shot_.take_unreadable(read.path, rereading_);
-  // The server has no watch until the retry. Recipes and subscriptions read again, so that they do not count as current.
+  // The server has no watch until the retry. Fire the watches of recipes and subscriptions, so that they read again and do
+  // not consider their data current.
   if (code == errc::throttled) all = one_shot_.take_rereading(read.path, rereading_);
   for (auto& one : all) fire(std::move(one.watch), one.type, read.path, out_.now());
 }

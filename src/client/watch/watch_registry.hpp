@@ -40,7 +40,7 @@ class watch_registry {
 
   /// Removes the watches of a path whose owners are gone, here and on the server.
   void clean_up(const std::string& path);
-  /// Does the same for all paths a little later, so that the requests delay no handoff.
+  /// Schedules clean_up() for all paths. It runs a little later, so that its requests do not delay the handoff of a lock.
   void clean_up_later();
   void on_cleanup_timer(bool transport_sets_watches_again);
   void on_poll_timer();

@@ -111,7 +111,7 @@ void watch_registry::leave_unwanted_tree(const std::string& root) {
   one->whole_tree = true;
   one->urgent = false;
   one->only_connection =
-      out_.current_session().connection;  // On the next one, it would remove the watches that are set there.
+      out_.current_session().connection;  // On a later connection, it would remove the watches that are set there.
   out_.send(std::move(one));
 }
 
@@ -137,8 +137,9 @@ void watch_registry::notify_listeners(const tree_watch& tree, watch_event_type t
   }
 }
 
-// The request overtakes the reads with which the listeners respond to an event, so they learn that the event was false
-// before they can conclude that they have caught up. A request that is already in flight covers the event too.
+// Reads the root's stat, to verify the events that name the root (root_audit). This read overtakes the reads with which the
+// listeners respond to an event, so they learn of a false event before they consider themselves up to date. If such a read
+// is in flight already, it verifies this event too.
 void watch_registry::audit_root(const std::string& root, tree_watch& tree) {
   if (tree.audit_request) return;
   tree.audit_request =

@@ -59,9 +59,9 @@ class watch_table {
     bool nobody_left = false;
   };
   [[nodiscard]] unwanted take_unwanted(std::initializer_list<watch_kind> kinds, std::string_view path);
-  /// A path, and whether its child watch is meant or its data watch.
+  /// Identifies a watch on the server: the path, and true for the child watch or false for the data watch.
   using server_watch = std::pair<std::string, bool>;
-  /// Drops the watches whose owner is gone, and returns those that the server may still have although none is left here.
+  /// Drops the watches whose owners are gone. Returns the watches that the server may still have, but that no owner needs.
   [[nodiscard]] std::set<server_watch> take_abandoned();
   /// Returns the watches that add() and take_abandoned() have dropped, so that the caller chooses where they are destroyed.
   [[nodiscard]] std::vector<waiting_watch> take_dropped() noexcept { return std::move(dropped_); }
@@ -87,7 +87,7 @@ class watch_table {
   [[nodiscard]] std::vector<missed> take_unreadable(std::string_view path, const strand& rereading);
   /// Takes out the watches whose handlers run on `rereading`. Their events claim neither a creation nor a deletion.
   [[nodiscard]] std::vector<missed> take_rereading(std::string_view path, const strand& rereading);
-  /// Returns up to `most` paths that have been neither set nor returned by this function since `before`.
+  /// Returns up to `most` paths that are due for a poll: those that were first watched, or last returned, before `before`.
   [[nodiscard]] std::vector<std::string> silent_since(time_point before, time_point now, std::size_t most);
 
   /// Removes and returns all watches, with their paths.

@@ -24,8 +24,8 @@ namespace zkr::detail {
   return (~public_perms & (perms::create | perms::remove | perms::read)) == 0;
 }
 
-/// Returns an ACL that gives every identity the same permissions as `shown`, or nothing if the server hides the entry
-/// of another user.
+/// Returns an ACL that gives every identity the same permissions as `shown`, or nothing if the server hides the password
+/// hash of another user.
 /// @param own  This client's identities. The scheme auth replaces their hidden entries.
 [[nodiscard]] std::optional<acl_list> whole_acl(const acl_list& shown, const std::vector<identity>& own);
 

@@ -12,8 +12,8 @@ constexpr std::string_view guard_prefix = "_guard_";
 
 }  // namespace
 
-// In a request, the version -1 matches every version. But only that version becomes 0 after a write, so the transaction
-// writes the znode and then checks for 0.
+// These functions require an exact version, even -1, which matches every version in a request. Only the version -1 becomes 0
+// after a write, so the transaction writes the znode and then checks for version 0.
 
 std::size_t set_at(transaction& writes, std::string path, std::string data, std::int32_t version) {
   const auto first = writes.operations().size();

@@ -14,8 +14,8 @@
 namespace zkr::detail {
 namespace {
 
-/// Lets the writes of one grant's payload run one after another. Each may need several attempts, so an earlier one could
-/// otherwise overwrite a later one.
+/// Runs the writes of one grant's payload one after another. A write may need several attempts, so the retry of an earlier
+/// write could otherwise overwrite a later write.
 class payload_order {
  public:
   using key = std::shared_ptr<grant_state>;

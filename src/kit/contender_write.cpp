@@ -18,7 +18,7 @@ void contender_write_machine::on_read(settled<node> seen) {
   if (!seen) return refused(seen.error());
   if (seen->stat.czxid != what_.czxid)
     return refused(own_error(errc::no_node, "the znode now belongs to another contender"));
-  // The holder always writes, because only the write tests its condition.
+  // Skips a write that changes nothing, except the holder's: its only_while() condition is tested only by the write.
   if (!is_by_holder() && detail::payload_of(*seen) == what_.payload) return succeed();
   enter("writing");
   ++unanswered_writes_;

@@ -18,8 +18,8 @@ struct contender_write {
   transaction condition = {};
 };
 
-/// Reads the znode and writes at the version that it has read, so that it never erases a break mark. After a conflict or a
-/// lost reply, it starts again.
+/// Reads the znode and writes at the version that it has read, so that it never erases the mark with which `zkr break` asks
+/// the holder to stop. After a conflict or a lost reply, the machine starts again.
 class contender_write_machine final : public settled_machine {
  public:
   explicit contender_write_machine(contender_write what)

@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::string_view idempotent_commit_name = "idempotent_commit";
 
-/// Commits one transaction, together with a write of a UUID to its marker.
+/// Commits one transaction that also writes a UUID to a marker znode. After a lost reply, that UUID shows the outcome.
 class marked_commit_machine final : public recipes::settled_machine {
  public:
   marked_commit_machine(transaction writes, const created& marker)
@@ -45,8 +45,8 @@ class marked_commit_machine final : public recipes::settled_machine {
     commit_once(std::move(transaction_.set(marker_, uuid_, seen_.version)), on_committed, seen_);
   }
 
-  /// Makes a rejection final by raising the marker's version. The caller's conditions can become true again, even a
-  /// version. The marker's version cannot, and the marker's data shows whether a lost attempt was applied first.
+  /// Raises the marker znode's version, so that no lost attempt can be applied after `rejection`. The caller's conditions can become
+  /// true again, but the marker's version never recurs. The marker's data then shows whether a lost attempt came first.
   void make_final(const error& rejection, std::size_t marker_at) {
     const auto on_read = [this, rejection, marker_at](recipes::settled<node> marker) {
       if (marker && marker->data == uuid_) {
@@ -67,7 +67,7 @@ class marked_commit_machine final : public recipes::settled_machine {
   std::string uuid_;  // what the transaction writes to its marker
 };
 
-/// Sends that machine's requests as the steps of a user's operation: within max_in_flight, one deadline and one session.
+/// Sends the requests of a marked_commit_machine as one user operation: within max_in_flight, one deadline and one session.
 class marked_commit final : public detail::multi_step_operation<recipes::committed> {
  public:
   marked_commit(const operations& client, transaction writes, const created& marker, call_options wait)
@@ -169,7 +169,8 @@ class resolved_commit final : public detail::multi_step_operation<recipes::commi
     pin_session([this] { create_marker(); });
   }
 
-  /// Each attempt has a new name. Otherwise a late copy could bring the marker back, and let the transaction pass again.
+  /// Each attempt uses a new name. Otherwise a delayed create could bring the marker znode back, and the transaction could
+  /// be applied twice.
   void create_marker() {
     marker_ = join_path(path(), "_commit_" + recipes::random_uuid(steps()));
     auto made = step<created>([this](const result<created>& marker) { on_marker(marker); });
@@ -210,7 +211,7 @@ class resolved_commit final : public detail::multi_step_operation<recipes::commi
     finish_if_read();
   }
 
-  // The transaction has been applied, so a read that fails below only leaves a result empty.
+  // The transaction has been applied, so a failed read only leaves a result empty.
 
   void read_results() {
     std::set<std::string_view> written_later;
@@ -263,7 +264,8 @@ class resolved_commit final : public detail::multi_step_operation<recipes::commi
                      std::move(take));
   }
 
-  /// The transaction created the znodes whose czxid is its zxid. Newer znodes have higher numbers.
+  /// Checks whether the transaction has created the newest candidate, whose czxid is then the transaction's zxid. Newer
+  /// znodes have higher sequence numbers.
   void check_newest_candidate(sequence_search& search) {
     if (search.found.size() == search.operations.size()) {
       for (std::size_t i = 0; i < search.found.size(); ++i) results_[search.operations[i]].path = search.found[i];
@@ -288,7 +290,7 @@ class resolved_commit final : public detail::multi_step_operation<recipes::commi
   int failed_markers_ = 0;
   recipes::committed results_;
   std::int64_t zxid_ = 0;
-  std::set<std::string> created_by_name_;            // They may look like sequential znodes of this transaction.
+  std::set<std::string> created_by_name_;            // Created with fixed names, which may look like sequential names.
   std::map<std::string, sequence_search> searches_;  // by prefix; their operations are in reverse order
 };
 

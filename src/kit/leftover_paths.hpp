@@ -26,7 +26,7 @@ class leftover_paths {
     if (self->seen_.size() == many / 2) self->sample_ = path;
     if (self->seen_.size() < many) return;
     self->seen_.clear();
-    // The application may delete each path after its use.
+    // Checks that a sample path still exists, because the application may delete each path after its use.
     client.async_exists(self->sample_, [self, client, sample = self->sample_](const result<stat_t>& found) {
       const bool stays = found.has_value() || found.error().code() == errc::no_auth;
       if (!stays || std::exchange(self->has_reported_, true)) return;

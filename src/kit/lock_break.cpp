@@ -13,7 +13,7 @@
 namespace zkr::detail {
 namespace {
 
-/// Reads the holder's znode again and again, and takes the step that is due. Every step may be repeated, so a lost reply
+/// Polls the holder's znode, and takes the step of `zkr break` that is due. Every step may be repeated, so a lost reply
 /// needs no handling of its own.
 class lock_breaker final : public multi_step_operation<break_result> {
  public:
@@ -25,7 +25,7 @@ class lock_breaker final : public multi_step_operation<break_result> {
  private:
   using results = std::vector<transaction_result>;
 
-  /// A version at which the holder's znode had the mark. While the znode keeps that version, it keeps the mark.
+  /// A version at which the holder's znode had the break mark, which asks the holder to stop. The mark stays while the version does.
   struct standing_mark {
     std::int32_t version = 0;
     time_point since;
@@ -34,7 +34,7 @@ class lock_breaker final : public multi_step_operation<break_result> {
   /// The limit for writes that are retried without a pause.
   static constexpr int most_attempts = 5;
   static constexpr duration poll_interval = std::chrono::milliseconds(100);
-  /// For a znode whose mark has been erased, so that the holder is likely to find the next one.
+  /// The interval after a write has erased the break mark. It is short, so that the holder is likely to see the next mark.
   static constexpr duration short_poll_interval = std::chrono::milliseconds(10);
 
   void begin() override { poll(); }
@@ -42,7 +42,7 @@ class lock_breaker final : public multi_step_operation<break_result> {
   void poll() {
     if (request_.stop.stop_requested()) return finish(error(errc::cancelled, "break", request_.path));
     if (!is_claim()) return read_holder();
-    // The epoch is read first: if the same leader is still there afterwards, that version belongs to its term.
+    // The epoch znode is read first. If the same leader is still there afterwards, the epoch's version belongs to its term.
     steps().async_get(request_.epoch_path, step<node>([this](result<node> epoch) {
                         if (!epoch) return retry_or_fail(epoch.error());
                         epoch_ = *std::move(epoch);
@@ -61,7 +61,7 @@ class lock_breaker final : public multi_step_operation<break_result> {
     if (request_.czxid != 0 && found->stat.czxid != request_.czxid) return on_gone();
     request_.czxid = found->stat.czxid;
     holder_ = *std::move(found);
-    // A persistent znode belongs to no session, so no lease rests on it.
+    // A persistent znode belongs to no session, so there is no lease to wait for.
     if (holder_->stat.ephemeral_owner == 0) return delete_znode();
     if (is_claim()) return asked_at_ ? take_step() : rewrite_epoch();
     if (!is_marked(*holder_)) return write_mark();
@@ -78,8 +78,8 @@ class lock_breaker final : public multi_step_operation<break_result> {
     (now - *asked_at_) / 2 < holder_timeout() ? wait() : finish(break_result::overwritten);
   }
 
-  /// A lease is over within the session timeout. Without `lease`, the break may have to wait for the session to expire. That
-  /// takes up to a tick more, and a tick can be half of the timeout.
+  /// Returns how long to wait for the holder. A lease ends within the session timeout. Without `request_.lease`, the break
+  /// may have to wait for the session to expire. That takes up to a tick more, and a tick can be half of the timeout.
   [[nodiscard]] duration holder_timeout() const {
     const auto timeout = request_.lease ? *request_.lease : request_.longest_session();
     return timeout + timeout / 10 + (request_.lease ? duration::zero() : timeout / 2);
@@ -117,7 +117,7 @@ class lock_breaker final : public multi_step_operation<break_result> {
 
   void delete_znode() {
     transaction removal;
-    // The path of a claim may be the next leader's by now.
+    // A claim_election has one fixed path, which the next leader may own by now. The epoch's version guards against that.
     if (is_claim()) recipes::set_at(removal, request_.epoch_path, epoch_.data, epoch_.stat.version);
     if (mark_) {
       recipes::remove_at(removal, request_.path, mark_->version);
@@ -164,7 +164,7 @@ class lock_breaker final : public multi_step_operation<break_result> {
     is_transient(why) || holder_left ? wait() : finish(why);
   }
 
-  /// A cancelled break leaves its mark in place. A failed break removes it.
+  /// Ends the break. A cancelled break leaves its mark in the holder's data, and a failed break removes the mark.
   void finish(const result<break_result>& outcome, int attempt = 1) {
     const bool stands = outcome ? *outcome == break_result::deleted : outcome.error().code() == errc::cancelled;
     if (stands || !holder_ || !is_marked(*holder_)) return end(outcome);
@@ -183,7 +183,7 @@ class lock_breaker final : public multi_step_operation<break_result> {
   bool was_erased_ = false;
   int conflicts_ = 0;  ///< How often the first write of the mark has failed with `bad_version`.
   node epoch_;
-  std::optional<time_point> asked_at_;  ///< When the break first asked the holder.
+  std::optional<time_point> asked_at_;  ///< When the holder was first asked to stop.
 };
 
 }  // namespace

@@ -14,7 +14,8 @@ enum class break_result {
   gone,        ///< The holder has deleted its znode, or its session has expired.
   deleted,     ///< The break has deleted the znode.
   unanswered,  ///< The holder's session is alive and has not responded. The znode has its former data again.
-  /// As `unanswered`, but `lease` was given. Another client has written the znode, so the mark may not have reached the holder.
+  /// As `unanswered`, but `lease` was given. Another client has written the znode, so the holder may not have seen the
+  /// request to stop.
   overwritten,
 };
 
@@ -22,15 +23,15 @@ struct break_request {
   std::string path;  ///< The holder's znode.
   /// The epoch znode, if `path` is that of a claim_election; otherwise empty.
   std::string epoch_path = {};
-  /// The longest session timeout that the holder is known to be able to have. It may grow. It decides only how long the
-  /// break waits.
+  /// Returns the longest session timeout that the holder may have, as far as is known. The result may grow. It decides only
+  /// how long the break waits.
   std::function<duration()> longest_session = {};
-  /// The operator's statement of the holder's session timeout. Only with it is an ephemeral znode ever deleted.
+  /// The holder's session timeout, as the operator states it. If this is unset, the break never deletes an ephemeral znode.
   std::optional<duration> lease = std::nullopt;
-  /// Called when the holder has been asked. It loses its grant at its next lease renewal.
+  /// Called when the holder has been asked to stop. The holder loses its grant at its next lease renewal.
   std::function<void()> on_asked = {};
   std::stop_token stop = {};
-  /// The czxid of the holder's znode, which tells it from a later one with the same path. With 0, the first read decides.
+  /// The czxid of the holder's znode, which distinguishes it from a later znode at that path. With 0, the first read sets it.
   std::int64_t czxid = 0;
 };
 

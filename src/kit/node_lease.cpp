@@ -108,7 +108,7 @@ class node_lease_machine final : public recipes::settled_machine {
         [this](watch_event_type change) { change == watch_event_type::removed ? on_deleted() : watch(); });
   }
 
-  /// Restored servers may have an older znode at the path, which no watch reports.
+  /// Servers that were restored from a backup may have an older znode at the path, and no watch reports that.
   void on_reconnected() override {
     if (holds_grant() || state_name() == "granting")
       ask(recipes::list_children{path()}, &node_lease_machine::on_checked);
@@ -132,7 +132,8 @@ class node_lease_machine final : public recipes::settled_machine {
     ask(recipes::check_exists{path()}, &node_lease_machine::remove_if_ours);
   }
 
-  /// give_back() would repeat the deletion after a lost reply, when a recreated parent may have reused the name.
+  /// Deletes the znode if it is still ours. give_back() is unsuitable: it retries after a lost reply, and by then a
+  /// recreated parent may have reused the name.
   void remove_if_ours(recipes::settled<stat_t> found) {
     if (found ? !is_ours(*found) : found.is(errc::no_node)) return may_have_removed_ ? end() : on_deleted();
     if (!found) return give_up_removal(found.error());
@@ -147,7 +148,7 @@ class node_lease_machine final : public recipes::settled_machine {
     });
   }
 
-  /// The holder may not be waiting for the result.
+  /// Also reports the error, because the holder may not be waiting for the result of its release.
   void give_up_removal(const error& why) {
     report(why);
     fail(why);

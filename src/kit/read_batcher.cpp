@@ -23,7 +23,7 @@ bool read_batcher::may_be_overtaken_by(const request& other) const noexcept {
 read_batcher::batch read_batcher::take(urgency when, std::size_t chroot_bytes, std::size_t window) {
   if (!has_due(when)) return {};
   if (!shares_requests_) return queue_.take_all();
-  // Two batches share a wide window, so that the connection carries one while the next one is requested.
+  // A batch takes at most half of a large send window, so that the next batch can be sent while the first is in flight.
   const auto most = std::min(window <= 16 ? window : window / 2, zkr::detail::most_batched_reads);
   const auto room = window - std::min(window, batched_in_flight_);
   auto taken = when == urgency::may_wait ? queue_.take(chroot_bytes, std::min(most, room))

@@ -14,7 +14,7 @@ class read_batcher {
  public:
   using batch = read_queue::batch;
   enum class urgency : std::uint8_t {
-    /// Reads wait until they fit the budget and the window, and until the machine has all replies of a batch.
+    /// Reads wait until they fit the read_budget and the send window, and until the machine has all replies of a batch.
     may_wait,
     at_once  ///< Another request is about to follow the reads.
   };
@@ -24,13 +24,14 @@ class read_batcher {
   /// Records that the machine is about to handle an event.
   void begin_step() noexcept { step_has_reads_ = false; }
   void add(tag which, read_node read);
-  /// Replies arrive in the order of the requests. Only a list without a watch may overtake the reads of earlier steps.
+  /// Whether `other` may be sent before the waiting reads, and so be answered first. Only a listing without a watch may
+  /// overtake the reads that the machine requested for earlier events.
   [[nodiscard]] bool may_be_overtaken_by(const request& other) const noexcept;
 
   [[nodiscard]] bool has_due(urgency when) const noexcept {
     return !queue_.empty() && (when == urgency::at_once || !replying_);
   }
-  /// A read must be due.
+  /// Returns the path of the first waiting read, which must exist.
   [[nodiscard]] const std::string& next_path() const noexcept { return queue_.front().path; }
   /// Takes the next reads to send. The result is empty if no read is due.
   /// @param window How many reads the connection's send window admits at once.

@@ -28,10 +28,10 @@ class read_budget {
   ///
   /// @return False if the read does not fit.
   [[nodiscard]] bool admit(std::string_view path);
-  /// Records that a znode has just been written. This makes room for its read. Otherwise a reader could not keep up
-  /// with the writers in a new directory.
+  /// Records that a znode has just been written, which lowers the size estimate for its directory and so admits more reads.
+  /// Otherwise a reader could not keep up with the writers in a new directory.
   void note_write(std::string_view path);
-  /// Starts counting from zero, for reads that cannot wait for the earlier ones and go in a request of their own.
+  /// Resets the counts of reads in flight. This admits urgent reads, which cannot wait for earlier replies and get their own request.
   void overdraw() noexcept;
   /// Records the reply to a read that was admitted. `bytes` is the size of the data, or empty if the read failed.
   void settle(std::string_view path, std::optional<std::size_t> bytes);

@@ -42,7 +42,7 @@ void read_queue::settle(const batch& sent, const result<std::vector<result<node>
       if (one) {
         bytes = one->data.size();
       } else if (sent[i].is_small && one.error().code() == errc::no_node) {
-        bytes = 0;  // any other missing znode says nothing about the size of the next one
+        bytes = 0;  // Any other missing znode says nothing about the size of the next znode.
       }
     }
     budget_.settle(sent[i].path, bytes);

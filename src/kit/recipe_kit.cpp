@@ -52,7 +52,8 @@ void start_here(unique_function<void()> start) {
   start();
 }
 
-// A simulation has only one thread, which is also the application's.
+// Moves the destruction of a handler from an internal thread to the application's executor. A simulation needs no such move,
+// because its only thread is also the application's.
 void destroy_handler(const operations& client, std::shared_ptr<void> handler) {
   const auto& core = recipe_access::core(client);
   if (!core || !core->runtime().may_block() || !core->dispatch().in_internal_work()) return;
@@ -92,8 +93,8 @@ class ending_state final : public detail::subscription_state {
   unique_function<void()> on_end_;
 };
 
-/// The race between an answer, a deadline and a stop token for one handler. No timer fires after the client's destructor,
-/// so that destructor ends the race too.
+/// Calls one handler for whichever comes first: the result, the deadline or a stop request. No timer fires after the
+/// client's destructor, so that destructor completes the handler too.
 class limited final : public detail::completion, public std::enable_shared_from_this<limited> {
  public:
   limited(std::shared_ptr<detail::client_core> core, std::string_view what, handler<void> done)
@@ -143,8 +144,8 @@ class limited final : public detail::completion, public std::enable_shared_from_
     }
   };
 
-  /// Posts the end to the inner strand. The handler may share state with other work there, and the thread that requests
-  /// the stop may hold locks that the handler needs.
+  /// Calls the handler from the inner strand, and not directly. The handler may share state with other work on that strand,
+  /// and the thread that requests the stop may hold locks that the handler needs.
   void end_on_strand(errc why) {
     core_->inner_strand()->run([self = shared_from_this(), why] { self->end(error(why, self->what_)); });
   }
@@ -284,7 +285,7 @@ report_gate::report_gate(const operations& client, unique_function<void()> on_en
     : client_(client), state_(std::make_shared<ending_state>(std::move(on_end), is_alive(client))) {}
 
 void report_gate::run(unique_function<void()> report) const {
-  // Without an executor, the report would run inside its cause, which may be a destructor.
+  // After the client has ended, a report would run inline, possibly inside a destructor. It is dropped unless this thread may run it.
   if (const auto& core = recipe_access::core(client_);
       core && !is_alive(client_) && static_cast<const ending_state&>(*state_).began_with_client) {
     const auto where = core->dispatch().strand_of(recipe_access::handlers(client_));

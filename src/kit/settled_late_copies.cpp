@@ -4,7 +4,8 @@
 #include "zkrecipes/recipes/kit/conditions.hpp"
 #include "zkrecipes/recipes/settled_machine.hpp"
 
-// How a settled machine deals with a write that the servers may apply late. docs/design/settled.md explains the rules.
+// A *late copy* is a write whose reply was lost, and which the servers may still apply. The write's `late_copy` rule says
+// how a settled machine prevents that. docs/design/settled.md explains the rules.
 //
 //  1. send_with_rule() checks that the rule fits the write, and sends the write.
 //  2. If the reply is lost, carry_out() stops the late copy. It raises the version that the write expects, or discards
@@ -85,12 +86,12 @@ settled_machine::awaited& settled_machine::send_with_rule(operation&& what, late
       zkr::detail::raise(own_error(errc::invalid_argument, "late_copy::use_new_name() needs a write that deletes " +
                                                                rule.path_ + ", or creates it as an ephemeral znode"));
     }
-    rule.rule_ = late_copy::rule::none;  // The first deletion stops the others.
+    rule.rule_ = late_copy::rule::none;  // Once the znode is deleted, a delayed deletion finds nothing.
   }
   const auto flight = next_flight();
   note_creates(flight, what);
   auto& sent = send(flight, std::move(what), std::move(then));
-  // There is no late copy to stop and no `in_doubt` to call, so the write is retried like a read.
+  // A delayed attempt needs no countermeasure and there is no `in_doubt` callback, so the write is retried like a read.
   if (!in_doubt && rule.rule_ == late_copy::rule::none) return sent;
   sent.lost = if_lost::look;
   if (raises) sent.rule = std::make_unique<late_copy>(rule);
@@ -104,7 +105,7 @@ settled_machine::awaited& settled_machine::send_with_rule(operation&& what, late
 void settled_machine::carry_out(tag flight, const late_copy& rule, const callback& in_doubt) {
   const bool raises = rule.rule_ == late_copy::rule::raise_version;
   const auto resolve = [this, flight, in_doubt, raises, state = states_entered_] {
-    // `in_doubt` belongs to the state that sent the write.
+    // The `in_doubt` callback is skipped if the machine has left the state that sent the write.
     if (state != states_entered_) return;
     for (auto& one : open_creates_) {
       if (one.flight != flight) continue;
@@ -121,7 +122,8 @@ void settled_machine::carry_out(tag flight, const late_copy& rule, const callbac
   resolve();
 }
 
-/// Raises the rule's version, whichever states the machine enters meanwhile. The machine does not finish before that is done.
+/// Raises the znode version that a lost write expects, so that the servers can no longer apply that write. This continues
+/// whichever states the machine enters, and the machine does not finish before it is done.
 void settled_machine::stop_copy(const late_copy& rule, const std::function<void()>& then) {
   ++stopping_copies_;
   const auto stopped = [this, then] {
@@ -131,8 +133,8 @@ void settled_machine::stop_copy(const late_copy& rule, const std::function<void(
   raise_until_answered(rule, stopped, lasting::session);
 }
 
-/// The machine has left the state in which it sent this write. The write is not sent again, but its late copy is still
-/// stopped if the reply is lost.
+/// Called when the machine has left the state in which it sent this write. The write is not sent again. If its reply is
+/// lost, stop_copy() still keeps the servers from applying it later.
 void settled_machine::keep_only_rule(awaited& write) {
   write.what = nullptr;
   write.otherwise = nullptr;
@@ -144,8 +146,8 @@ void settled_machine::keep_only_rule(awaited& write) {
   };
 }
 
-/// A machine that ends does not wait to see whether a reply is lost. Its caller may make the next call at once, and the rule has
-/// to be ahead of that call's requests.
+/// Calls stop_copy() for each unanswered write, without waiting to see whether its reply is lost. The machine is ending, and
+/// its caller may make the next call at once. The versions must be raised before that call's requests.
 void settled_machine::stop_unanswered_copies() {
   std::vector<late_copy> rules;
   std::erase_if(awaited_, [&](const auto& entry) {
@@ -160,12 +162,13 @@ void settled_machine::raise_version(const std::string& path, std::int32_t versio
   raise_until_answered(late_copy::raise_version(path, version, guard), then, lasting::state);
 }
 
-// Any answer of the server ends the attempt. If it rejects this write, it would reject a lost write of the same znode
-// too. A lost write that only checks the version stays possible if this client may not write the znode.
+// Rewrites the znode's data to raise its version, until the server sends any reply. If the server rejects this write, it
+// would reject a lost write of the same znode too. But if this client may not write the znode, a lost transaction that only
+// checks the version can still be applied.
 void settled_machine::raise_until_answered(const late_copy& rule, const std::function<void()>& then, lasting how_long) {
   const auto on_read = [=, this](machine&, const event& what) {
     const settled<node> found(std::get<reply>(what).value);
-    // The late copy expects this version, so it cannot be applied if the znode has another one or is gone.
+    // The lost write expects this version, so it cannot be applied if the znode has another version or is gone.
     if (!found || found->stat.version != rule.version_) return then();
     auto writes = rule.guard_;
     set_at(writes, rule.path_, found->data, rule.version_);
@@ -180,9 +183,10 @@ void settled_machine::raise_until_answered(const late_copy& rule, const std::fun
 
 // ---- ephemeral znodes that a late copy may create -------------------------------------------------------------------
 //
-// The client counts the znode of a lost create as in use until it has seen that znode, a retry or a deletion, or until
-// the create is disowned. The machine follows the same replies, so that it never disowns a create that the client has
-// closed: another machine may have lost a create of the same path since.
+// After a create has lost its reply, the client counts the znode as in use, and does not delete it as a leftover. That lasts
+// until the client sees the znode, a retry or a deletion, or until the machine calls disown(). `open_creates_` tracks the
+// same replies, so that the machine never disowns a create that the client has already resolved. Otherwise it could disown
+// another machine's later create of the same path.
 
 settled_machine::open_create* settled_machine::note_creates(tag flight, const operation& what) {
   auto paths = ephemerals_of(what);
@@ -190,7 +194,7 @@ settled_machine::open_create* settled_machine::note_creates(tag flight, const op
                        : &open_creates_.emplace_front(open_create{.paths = std::move(paths), .flight = flight});
 }
 
-/// The base class is about to retry this request.
+/// Counts one more unresolved attempt of an ephemeral create, whose reply was lost and which is about to be retried.
 void settled_machine::note_lost_attempt(const awaited& one) {
   if (ephemerals_of(*one.what).empty()) return;
   for (auto& open : open_creates_) {
@@ -200,7 +204,7 @@ void settled_machine::note_lost_attempt(const awaited& one) {
   }
 }
 
-/// Updates the open creates with the reply to a read, a create or a deletion of their znodes.
+/// Updates `open_creates_`, the creates with an unknown outcome, from the reply to a read, create or deletion of their znodes.
 void settled_machine::resolve_creates(tag which, const awaited& one, const result<reply_value>& value) {
   const bool is_missing = !value && value.error().code() == errc::no_node;
   if (const auto* path = path_read_by(*one.what)) {
@@ -227,14 +231,14 @@ void settled_machine::resolve_creates(tag which, const awaited& one, const resul
   for (const auto& path : created) {
     if (value) forget_create(path);
     if (value || value.error().code() != errc::node_exists) continue;
-    // The machine may take this rejection for proof that a lost attempt has created the znode.
+    // The machine may conclude from `node_exists` that a lost attempt has created the znode, and then use that znode.
     for (auto& open : open_creates_) open.may_be_in_use = open.may_be_in_use || includes_path(open.paths, path);
   }
   for (const auto& path : deletions_of(*one.what)) {
     if (value || (is_missing && std::holds_alternative<remove_node>(*one.what))) {
       forget_create(path);
     } else if (is_missing) {
-      // The machine no longer wants these znodes, but a failed transaction tells the client nothing.
+      // The machine no longer wants these znodes. The client cannot infer that from a failed transaction, so it is told.
       disown_creates([&](const open_create& open) { return includes_path(open.paths, path); });
     }
   }

@@ -5,7 +5,7 @@
 // The life of a settled machine. settled_machine.hpp has the contract, and docs/design/settled.md has the tables.
 //
 //  1. The machine is `idle` until the client has a session. It is then `running`, and each session calls begin().
-//  2. end() makes it `ending`. Its state is forgotten, but deletions and rules still run.
+//  2. end() makes it `ending`. Its state is forgotten, but it still deletes its znodes and stops its lost writes.
 //  3. When those are complete, finish_event() emits the result, and the machine has `ended`.
 //
 // settled_requests.cpp retries requests, settled_write.cpp resolves the `_once` writes, and settled_late_copies.cpp
@@ -13,7 +13,7 @@
 namespace zkr::recipes {
 namespace {
 
-/// Lends the actions to a machine for one event. It takes them back even if the derived class throws.
+/// Points the machine to the driver's list of actions for one event, and resets the pointer even if the derived class throws.
 class lent_actions {
  public:
   lent_actions(actions*& place, actions& out) noexcept : place_(place) { place_ = &out; }
@@ -84,7 +84,7 @@ void settled_machine::dispatch(const event& what) {
   }
 }
 
-/// Runs after every event. Writes are erased only here, because a reaction may be running inside one of them.
+/// Runs after every event. Finished writes are erased only here, because elsewhere a write may be running its callback.
 void settled_machine::finish_event() {
   writes_.remove_if([](const settled_write& one) { return one.is_done(); });
   if (life_ == life::ending) stop_unanswered_copies();
@@ -106,8 +106,8 @@ void settled_machine::finish_event() {
 void settled_machine::begin_session() {
   has_session_ = true;
   session_ends_ = false;
-  // A write to a persistent znode may have been applied in the previous session. If the derived class still waits for
-  // its result, begin() could make the same write again, so the reaction is called instead.
+  // Checks whether each pending write was applied in the previous session. If the derived class still waits for such a
+  // result, it gets that result instead of a call of begin(), which could repeat the write.
   bool answer_comes = false;
   for (auto& one : writes_) {
     answer_comes = answer_comes || one.is_awaited();
@@ -122,11 +122,11 @@ void settled_machine::end_session() {
     if (!has_grant_) why.set_sent(outcome::unknown);  // A release can write something, such as a dead letter.
     blame(std::move(why));
   }
-  // The lease keeper reports the loss of a grant that was given. A request for a grant is just withdrawn.
+  // A grant that is still pending is withdrawn here. If the caller has the grant, the lease keeper reports the loss.
   if (!was_granted_) drop_grant();
   has_grant_ = has_session_ = false;
   discarding_ = giving_back_ = 0;  // The servers delete the ephemeral znodes with the session.
-  stopping_copies_ = 0;            // The servers apply no late copy of a session that has ended.
+  stopping_copies_ = 0;            // The servers apply no delayed write of a session that has ended.
   for (auto& one : writes_) one.pause();
   forget(lasting::session);
   keep_warm(false);
@@ -144,7 +144,7 @@ void settled_machine::on_session_over() {
   if (is_over()) end();
 }
 
-/// The client can send nothing more, so the machine finishes in this event, without its deletions and rules.
+/// The client can send nothing more, so the machine finishes in this event, without deleting its znodes or stopping its lost writes.
 void settled_machine::close() {
   for (const auto& one : writes_) has_written_ = has_written_ || !one.is_ephemeral();  // It cannot be undone now.
   if (!was_granted_ || release_is_unconfirmed()) {
@@ -185,7 +185,7 @@ void settled_machine::keep_warm(bool on) {
   if (std::exchange(warm_, on) != on) act(keep_lease_warm{on});
 }
 
-/// Whether a grant was given, and the server has not yet confirmed the end of its release.
+/// Whether the caller has received a grant, and the server has not yet confirmed that the grant is released.
 bool settled_machine::release_is_unconfirmed() const noexcept {
   return was_granted_ && (life_ == life::running || giving_back_ != 0);
 }
@@ -195,7 +195,7 @@ bool settled_machine::release_is_unconfirmed() const noexcept {
 void settled_machine::enter(std::string_view state) {
   go_on(state);
   ++states_entered_;
-  // The servers may apply a late copy in any later state, so its rule has to survive forget().
+  // The servers may still apply an unanswered write in a later state, so the write's `late_copy` rule has to survive forget().
   for (auto& [which, one] : awaited_) {
     if (one.rule && one.lasts == lasting::state) keep_only_rule(one);
   }
@@ -270,7 +270,7 @@ std::int64_t settled_machine::session_id() const noexcept {
 std::string settled_machine::uuid() const {
   ZKRECIPES_EXPECT(with_ != nullptr);
   auto made = (*with_->make_uuid)();
-  // A `_once` write checks that it contains this UUID.
+  // Remembers the UUID, because create_once() and the other `_once` functions check that their write contains it.
   last_uuid_.at(made.copy(last_uuid_.data(), last_uuid_.size() - 1)) = '\0';
   return made;
 }

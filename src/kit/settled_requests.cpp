@@ -21,7 +21,7 @@ settled_machine::awaited& settled_machine::send_unrepeated(tag flight, operation
 settled_machine::awaited& settled_machine::send(tag flight, operation&& what, callback&& then, callback&& otherwise) {
   const bool is_read = std::holds_alternative<read_node>(what) || std::holds_alternative<check_exists>(what) ||
                        std::holds_alternative<list_children>(what);
-  // A lagging server may not have the lost write yet, so the first read of an `in_doubt` needs a write barrier.
+  // A lagging server may not have the lost write yet, so a write barrier precedes the first read of an `in_doubt` callback.
   if (std::exchange(owes_barrier_, false) && is_read) send_fence(flight, path_);
   auto& one = send_unrepeated(flight, operation(what), std::move(then));
   one.what = std::make_unique<operation>(std::move(what));
@@ -30,7 +30,7 @@ settled_machine::awaited& settled_machine::send(tag flight, operation&& what, ca
   return one;
 }
 
-/// If the server rejects the write barrier, the reads after it may be stale. They therefore fail with its error.
+/// Sends a write barrier. If the server rejects it, the reads after it may be stale, and so fail with the barrier's error.
 settled_machine::awaited& settled_machine::send_fence(tag flight, std::string path) {
   return send(flight, fence{std::move(path)}, [this, flight](machine&, const event& what) {
     if (std::get<reply>(what).value) return;
@@ -54,8 +54,8 @@ tag settled_machine::last_flight() const {
   return last->second.flight;
 }
 
-/// Returns the requests of this flight that are sent and unanswered. They were sent together, so their entries are
-/// adjacent.
+/// Returns the sent and unanswered requests of the group (`flight`) of `one`: a request and its ask_behind() reads. They
+/// were sent together, so their entries are adjacent.
 std::vector<tag> settled_machine::flight_around(awaited_by_tag::const_iterator one) const {
   const auto flight = one->second.flight;
   while (one != awaited_.begin() && std::prev(one)->second.flight == flight) --one;
@@ -66,7 +66,7 @@ std::vector<tag> settled_machine::flight_around(awaited_by_tag::const_iterator o
   return all;
 }
 
-/// Returns all unanswered requests of a flight, including those that are held back.
+/// Returns all unanswered requests of a group (a request and its ask_behind() reads), including those that wait to be resent.
 std::vector<tag> settled_machine::whole_flight(tag flight) const {
   std::vector<tag> all;
   for (auto one = awaited_.lower_bound(flight); one != awaited_.end(); ++one) {
@@ -88,14 +88,15 @@ void settled_machine::take_reply(const event& what) {
   if (session_ends_) return;  // session_over or shut_down follows
   if (kind == trouble::refused || found->second.lost == if_lost::tell) return deliver(which, what);
   has_lost_write_ = has_lost_write_ || kind == trouble::in_doubt;
-  // The write may have been applied, so it must not be sent again. `otherwise` sends the reads that it needs.
+  // The write may have been applied, so it must not be sent again. The callback `otherwise` reads the outcome.
   if (kind == trouble::in_doubt && found->second.lost == if_lost::look) {
     const auto in_doubt = std::move(found->second.otherwise);
     for (const auto each : flight_around(found)) awaited_.erase(each);
     if (in_doubt) in_doubt(*this, what);
     return;
   }
-  // The request was not applied, or may be repeated. Other writes of the flight wait for their own replies.
+  // The request was not applied, or is safe to retry. It is resent with the repeatable requests of its group. Any other
+  // write of that group waits for its own reply.
   if (kind == trouble::in_doubt) note_lost_attempt(found->second);
   for (const auto each : flight_around(found)) {
     if (each == which || awaited_.at(each).lost == if_lost::repeat) send_anew(each);
@@ -114,7 +115,7 @@ void settled_machine::deliver(tag which, const event& what) {
   const auto then = std::exchange(one.then, nullptr);
   one.what = nullptr;
   one.unanswered = false;
-  // The entry stays only for a watch. It is updated before the reaction, which may erase it by entering a state.
+  // The entry stays only for a watch. It is updated before `then` runs, which may erase the entry by entering a state.
   if (!may_watch || !one.otherwise || one.lost != if_lost::repeat) awaited_.erase(found);
   if (then) then(*this, what);
 }
@@ -156,8 +157,8 @@ void settled_machine::stop(tag timer) {
   if (awaited_.erase(timer) != 0) act(stop_timer{timer});
 }
 
-/// Forgets the entries that last only for the state, or also those that last for the session. A read that is held back
-/// survives the end of the session, because the write that it follows may be resolved in the next one.
+/// Erases the entries that last only for the state, or also those that last for the session. A read that waits for the
+/// outcome of a write survives the end of the session, because that outcome may be found in the next session.
 void settled_machine::forget(lasting up_to) {
   std::erase_if(awaited_, [&](const auto& entry) {
     const auto& [which, one] = entry;
@@ -172,7 +173,8 @@ void settled_machine::forget(lasting up_to) {
 void settled_machine::make_directory(std::string_view directory, const directory_options& how) {
   if (directory.size() <= 1) return;
   const auto parent = parent_path(directory);
-  // The server deletes a container with its data and its ACL, and the application may use the ancestors of our path.
+  // Only `path_` and its descendants may be containers. The server deletes an empty container with its data and its ACL, and
+  // the application may use the ancestors of `path_`.
   const bool is_ours = parent == path_ || parent.starts_with(path_ + '/');
   make_directory(parent, {is_ours ? how.mode : create_mode::persistent, how.acl});
   std::erase_if(refused_directories_, [&](const error& one) { return one.path() == directory; });
@@ -245,12 +247,12 @@ void settled_machine::give_back(std::string path, set_data note) {
       std::make_shared<discarded>(discarded{.path = std::move(path), .of_grant = true, .note = std::move(note)}));
 }
 
-/// The name is never used again, so a retry or a late copy cannot delete a znode of another client.
+/// The znode's name is never used again, so a retry or a delayed attempt cannot delete a znode of another client.
 void settled_machine::remove_until_gone(const std::shared_ptr<discarded>& one) {
   forget_create(one->path);
   auto& sent = send_unrepeated(next_flight(), one->attempt(), [this, one](machine&, const event& what) {
     const settled<reply_value> gone(std::get<reply>(what).value);
-    // The note is only an optimization, and must not keep the znode alive. Later attempts go without it.
+    // The write `note` is only an optimization, and must not prevent the deletion. Retries therefore omit it.
     const bool had_note = std::exchange(one->note, std::nullopt).has_value();
     if (had_note && !gone && classify(gone.error()) == trouble::refused) {
       remove_until_gone(one);

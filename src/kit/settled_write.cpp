@@ -39,7 +39,7 @@ bool ends_with_a_marker(const transaction& writes, const stat_t& seen) {
 
 std::vector<commit_trace> traces_before_marker(const transaction& writes) {
   std::vector<commit_trace> traces;
-  // The operations are visited backwards, because a later one overwrites the trace of an earlier one.
+  // The operations are visited backwards, because a later operation overwrites the evidence of an earlier one.
   std::set<std::string_view> data_known;
   std::set<std::string_view> children_known;
   const auto add_data = [&](const std::string& path, const std::string& data) {
@@ -112,7 +112,8 @@ settled_machine::settled_write::settled_write(settled_machine& of, operation wha
                                     " could not be told from that of another client; put the latest uuid() into it, as "
                                     "settled_machine.hpp describes"));
   }
-  // After `no_node`, the machine may have created the parents, and may be trying the same transaction again.
+  // The previous transaction has failed with `no_node`, but a lost attempt of it may still be applied. This may be its
+  // retry, after the machine has created the parents, so that attempt counts here too.
   if (is<commit>() && std::exchange(of.late_commit_, late_commit::none) == late_commit::undecided) lost_attempts_ = 1;
 }
 
@@ -139,7 +140,7 @@ const std::string& settled_machine::settled_write::marker_data() const {
 
 bool settled_machine::settled_write::has_own_uuid(const std::string& text) const {
   std::string_view uuid(of_.last_uuid_.data());
-  // Only the last group is compared. It has 48 random bits, and a recipe may put a flag into another group.
+  // Only the UUID's last group of digits is compared. It has 48 random bits, and a recipe may put a flag into another group.
   uuid.remove_prefix(uuid.rfind('-') + 1);
   return !uuid.empty() && text.find(uuid) != std::string::npos;
 }
@@ -166,8 +167,8 @@ void settled_machine::settled_write::send(Operation what, on_answer<Operation> t
   of_.send(flight_, std::move(what), std::move(then.call_)).lasts = lasting::session;
 }
 
-/// Ignores the pending replies of the followers, which may show the state before the write. The write's own requests,
-/// which last for the session, are forgotten instead, because the next attempt or look replaces them.
+/// Ignores the pending replies to the ask_behind() reads after this write, because they may show the state before the write.
+/// The write's own requests (`lasting::session`) are erased instead, because the next attempt() or look() replaces them.
 void settled_machine::settled_write::hold_back_followers() {
   for (const auto which : of_.whole_flight(flight_)) {
     auto& one = of_.awaited_.at(which);
@@ -214,7 +215,8 @@ void settled_machine::settled_write::look() {
 }
 
 void settled_machine::settled_write::look_at_marker() {
-  // The second case is a marker that recipes reuse: an empty ephemeral znode of this session, of which only the version counts.
+  // The stat suffices for a new marker znode with a unique name. It also suffices for an existing marker that is empty and
+  // ephemeral: recipes reuse such a znode within a session, and only its version changes.
   const bool stat_is_enough = creation() ? name_is_unique_ : is_ephemeral() && marker_data().empty();
   if (stat_is_enough) {
     return send(check_exists{witness()}, [this](settled<stat_t> found) {
@@ -245,7 +247,7 @@ void settled_machine::settled_write::on_written(settled<reply_value> written) {
     why = *reason;
   }
   if (lost_attempts_ == 0) return answer(std::move(why));
-  // A lost attempt may have been applied since the last look, and may be the reason for this rejection.
+  // A lost attempt may have been applied since the outcome was last read, and may be the reason for this rejection.
   rejection_ = std::make_unique<error>(std::move(why));
   look();
 }
@@ -258,7 +260,7 @@ void settled_machine::settled_write::on_listed(settled<child_list> directory) {
                                  [stem = node_name(witness())](const auto& name) { return name.starts_with(stem); });
   if (ours == names.end()) return on_missing();
   auto path = join_path(parent_path(witness()), *ours);
-  // The znode is only going to be deleted, and its name is enough for that.
+  // The machine no longer wants the znode, and needs no stat to delete it.
   if (!awaited_ && is_ephemeral() && name_is_unique_) return answer(created{path, {}});
   hold_back_followers();
   send(check_exists{path}, [this, path](settled<stat_t> found) {
@@ -266,7 +268,7 @@ void settled_machine::settled_write::on_listed(settled<child_list> directory) {
       return refuse(errc::connection_loss, outcome::unknown, "another client uses the same prefix; put uuid() into it");
     if (found) return answer(created{path, *found});
     if (is_ephemeral() && found.is(errc::no_node)) return on_missing();
-    // The machine gets an error and will not use the znode, which would block other clients.
+    // The machine gets an error and will not use the znode. The znode is deleted, because it would block other clients.
     if (is_ephemeral() && name_is_unique_) of_.discard(path);
     fail_as_unknown(found.error());
   });
@@ -293,7 +295,7 @@ void settled_machine::settled_write::judge_set(settled<node> found) {
   if (now.czxid != seen_.czxid)
     return refuse(errc::no_node, outcome::unknown, "the znode was deleted and created again");
   if (now.mzxid == seen_.mzxid) return on_missing();
-  // Our write can only have been the first after `seen_`, and a second one has replaced its data.
+  // Our write can only have been the first after `seen_`. If there was a second write, the data no longer shows who wrote first.
   if (writes_between(seen_, now) != 1)
     return refuse(errc::bad_version, outcome::unknown, "other clients have written to the znode in the meantime");
   if (found->data != std::get<set_data>(what_).data) return refuse(errc::bad_version, outcome::not_applied);
@@ -323,8 +325,8 @@ void settled_machine::settled_write::judge_commit(const result<stat_t>& found, c
   const bool has_our_data = data != nullptr ? *data == marker_data() : creates || found->data_length == 0;
   if (!written_once || !has_our_owner || !has_our_data)
     return refuse(errc::connection_loss, outcome::unknown, "another client modified the marker znode");
-  // Without a UUID, another machine of this session could have written the same marker. The other znodes of the
-  // transaction then have to show the same zxid.
+  // Without a UUID, another machine of this session could have written the same data to the marker znode. The transaction's
+  // other znodes then have to show the marker's zxid.
   const bool is_proof = data == nullptr || name_is_unique_ || marker_data_is_unique_;
   traces_ = is_proof ? std::vector<commit_trace>() : traces_before_marker(std::get<commit>(what_).writes);
   check_traces(*found);
@@ -361,12 +363,13 @@ void settled_machine::settled_write::on_missing() {
   answer(*rejection_);
 }
 
-/// A late copy of an ephemeral create does not count, because the client deletes its znode.
+/// Returns the outcome of a write that has not been applied so far. A lost attempt may still be applied, except that a
+/// delayed ephemeral create does not count, because the client deletes its znode.
 outcome settled_machine::settled_write::outcome_if_missing() const {
   return lost_attempts_ == 0 || (is<create_node>() && is_ephemeral()) ? outcome::not_applied : outcome::unknown;
 }
 
-/// Tells the machine and the client what the lost attempts may still do after the write has its result.
+/// Called when the write has its result. Tells the machine and the client which lost attempts the servers may still apply.
 void settled_machine::settled_write::account_for_lost_attempts(const result<reply_value>& value) {
   const bool is_open = !value && value.error().outcome() == outcome::unknown;
   const bool was_found = value && !was_confirmed_;
@@ -376,12 +379,12 @@ void settled_machine::settled_write::account_for_lost_attempts(const result<repl
   if (!creation() || !is_ephemeral()) return;
   const bool is_numbered = is_sequential(*creation());
   if (was_found && is_numbered) of_.act(emit_action{.what = emit_adopted, .text = std::get<created>(*value).path});
-  // The machine keeps at most one znode with its prefix, so any other that a lost attempt makes is a stray.
+  // The machine will not use a further znode that a lost attempt creates. disown() lets the client delete such a znode.
   if (is_numbered || (!value && !is_open)) of_.disown(witness(), lost_attempts_);
 }
 
-/// The caller may use the transaction's znodes after an unknown outcome. They are disowned only if the machine tries to
-/// delete them.
+/// Records that the transaction's ephemeral znodes may be in use, because the caller may use them after an unknown outcome.
+/// The client treats them as leftovers only after the machine has tried to delete them.
 void settled_machine::settled_write::leave_open(int attempts) {
   if (auto* const open = of_.note_creates(0, what_)) {
     open->attempts = attempts;
@@ -406,7 +409,7 @@ void settled_machine::settled_write::answer(result<reply_value> value) {
   if (lost_attempts_ != 0) account_for_lost_attempts(value);
   if (awaited_) {
     if (then_) then_(of_, reply{0, std::move(value)});
-    // Followers may still be held back from a session that has ended.
+    // Resends the ask_behind() reads after this write, which may have been waiting since the previous session ended.
     if (lost_attempts_ != 0) send_followers();
   } else if (value && is<create_node>()) {
     undo(std::get<created>(*value));
@@ -431,8 +434,7 @@ void settled_machine::settled_write::abandon() {
   if (!std::exchange(done_, true)) leave_open(lost_attempts_ + 1);
 }
 
-/// The request in flight counts as a lost attempt. begin_session() looks for it, unless end_with_session() ends the
-/// write.
+/// Counts the request in flight as a lost attempt. begin_session() reads its outcome, unless end_with_session() ends the write.
 void settled_machine::settled_write::pause() {
   session_has_ended_ = true;
   ++lost_attempts_;
@@ -441,8 +443,8 @@ void settled_machine::settled_write::pause() {
 
 void settled_machine::settled_write::end_with_session() {
   if (done_ || !session_has_ended_ || !is_ephemeral()) return;
-  // The marker has gone with the session, but the transaction's other writes may remain. Any other write has left
-  // nothing.
+  // The ephemeral znode has gone with the session. A single write has then left nothing, but the other writes of a
+  // transaction may remain.
   if (is<commit>()) return refuse(errc::session_lost, outcome::unknown, "the session ended before the reply arrived");
   done_ = true;
 }

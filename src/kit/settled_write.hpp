@@ -13,16 +13,16 @@ namespace zkr::recipes {
 /// The evidence of a transaction on one znode, which lasts until another transaction overwrites it.
 struct commit_trace {
   std::string path;
-  bool of_children = false;  ///< It created a sequential child of the znode, or deleted a child.
-  std::string data = {};     ///< Otherwise, the data that it wrote last.
+  bool of_children = false;  ///< The transaction created a sequential child, or deleted a child.
+  std::string data = {};     ///< Otherwise, the data that the transaction wrote last.
 
-  /// Returns true if the transaction with this zxid has left this trace on `found`.
+  /// Whether `found` shows that the transaction with this zxid has made this change.
   [[nodiscard]] bool is_on(const node& found, std::int64_t zxid) const {
     return of_children ? found.stat.pzxid == zxid : found.stat.mzxid == zxid && found.data == data;
   }
 };
 
-/// Returns the traces of all operations of a transaction but the last, which writes the marker.
+/// Returns the changes by which a read can recognize a transaction. It omits the last operation, which writes the marker znode.
 [[nodiscard]] std::vector<commit_trace> traces_before_marker(const transaction& writes);
 
 /// Whether the server appends a sequence number to the znode's name.
@@ -41,7 +41,7 @@ class settled_machine::settled_write {
   void look();
   /// The session has ended, so no reply to its requests will come.
   void pause();
-  /// Ends the write if its witness was deleted with the session.
+  /// Ends the write if the znode that would show its outcome was deleted with the session.
   void end_with_session();
   void send_no_more() noexcept { repeats_ = is<remove_node>(); }
   /// The machine has left the state that waited for the result.
@@ -49,7 +49,7 @@ class settled_machine::settled_write {
 
   [[nodiscard]] bool is_done() const noexcept { return done_; }
   [[nodiscard]] bool is_awaited() const noexcept { return awaited_; }
-  /// Whether the witness is an ephemeral znode of our session.
+  /// Whether witness(), the znode that shows the write's outcome, is an ephemeral znode of our session.
   [[nodiscard]] bool is_ephemeral() const;
 
  private:
@@ -59,10 +59,10 @@ class settled_machine::settled_write {
   }
   /// Returns the path of the znode that shows whether the write was applied.
   [[nodiscard]] const std::string& witness() const;
-  /// The mode in which the write creates its witness. It is unset if the witness already exists.
+  /// The mode in which the write creates the znode witness(). It is unset if that znode already exists.
   [[nodiscard]] std::optional<create_mode> creation() const;
 
-  /// The data that a transaction writes to its marker.
+  /// The data that a transaction's last operation writes to the marker znode.
   [[nodiscard]] const std::string& marker_data() const;
   /// Whether `text` contains the machine's latest UUID.
   [[nodiscard]] bool has_own_uuid(const std::string& text) const;
@@ -82,7 +82,7 @@ class settled_machine::settled_write {
   void judge_set(settled<node> found);
   void judge_remove(settled<stat_t> found);
   void look_at_marker();
-  /// `data` is null if the marker's data was not read.
+  /// Decides from the marker znode whether the transaction was applied. `data` is null if only the stat was read.
   void judge_commit(const result<stat_t>& found, const std::string* data);
   /// Reads the znodes of `traces_` one by one, and succeeds if each shows the transaction that wrote the marker.
   void check_traces(const stat_t& marker);
@@ -102,18 +102,18 @@ class settled_machine::settled_write {
   const stat_t seen_;
   const callback then_;
   const std::optional<directory_options> parents_;
-  const tag flight_;  ///< Shared by the write's own requests and its followers, which are the machine's reads after it.
-  std::vector<commit_trace> traces_;  ///< Those that check_traces() has yet to find.
-  const bool name_is_unique_;         ///< Whether the witness's name contains the machine's UUID.
+  const tag flight_;                  ///< Groups the write's own requests with the ask_behind() reads after it.
+  std::vector<commit_trace> traces_;  ///< The changes that check_traces() has yet to verify.
+  const bool name_is_unique_;         ///< Whether the path witness() contains the machine's UUID.
   const bool marker_data_is_unique_;
   bool awaited_ = true;
   bool repeats_ = true;
   bool done_ = false;
   bool needs_parents_ = false;
   bool session_has_ended_ = false;
-  int lost_attempts_ = 0;       ///< The servers can apply each of them for as long as its session lives.
+  int lost_attempts_ = 0;       ///< Attempts without a reply. Each may be applied while its session lives.
   bool was_confirmed_ = false;  ///< The server has replied that it has applied an attempt.
-  /// The rejection of a retry. It counts only if the next look() finds no lost attempt applied.
+  /// The server's rejection of a retry. It becomes the result only if look() then finds that no lost attempt was applied.
   std::unique_ptr<error> rejection_;
 };
 

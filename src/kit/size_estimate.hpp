@@ -25,7 +25,7 @@ class size_estimate {
  private:
   std::size_t samples_ = 0;
   std::size_t sum_ = 0;
-  std::size_t recent_ = 0;  ///< The largest sample, less a quarter for each later one.
+  std::size_t recent_ = 0;  ///< The largest sample, reduced by a quarter for each later sample.
 };
 
 }  // namespace zkr::recipes

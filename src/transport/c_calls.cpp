@@ -73,7 +73,7 @@ void on_stat(int rc, const Stat* stat, const void* data) {
   finish(data, rc, wire::stat_reply{from(*stat)}, latest_zxid(*stat));
 }
 
-// For a write, the zxid is mzxid, regardless of pzxid.
+// Reports mzxid as the zxid of the write, even if pzxid is later.
 void on_written(int rc, const Stat* stat, const void* data) {
   if (rc != ZOK || stat == nullptr) return finish(data, rc);
   finish(data, rc, wire::stat_reply{from(*stat)}, stat->mzxid);
@@ -293,8 +293,7 @@ wire::multi_reply results_of(const multi_call& from_library, errc& code) {
   if (code == errc::ok && std::any_of(results.begin(), results.end(), failed)) code = errc::runtime_inconsistency;
   wire::multi_reply reply;
   if (code != errc::ok) {
-    // If the whole request has failed, the library copies its code to each operation. The server has sent no results
-    // then.
+    // If the whole request has failed, the server has sent no results, and the library copies the error code to each operation.
     const bool whole = std::all_of(results.begin(), results.end(),
                                    [code](const zoo_op_result_t& one) { return to_errc(one.err) == code; });
     if (whole && (results.size() != 1 || code == errc::connection_loss || code == errc::operation_timeout ||

@@ -35,8 +35,8 @@ struct c_handle {
   std::size_t users = 0;
   bool retired = false;  ///< The handle is about to be closed and replaced, so its events are ignored.
   log_channel log;
-  /// Held while the library takes a request. If its pipe is full, it then closes the connection without logging an error,
-  /// which must not happen during another thread's zoo_amulti.
+  /// Held while a request is passed to the library. If the library's wakeup pipe is full, that call closes the connection
+  /// without logging an error, which must not happen during another thread's zoo_amulti.
   std::mutex sending;
 };
 

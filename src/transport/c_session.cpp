@@ -55,7 +55,8 @@ result<void> check_room_for_threads() {
   }
   for (std::size_t i = 0; i < threads.size() && threads[i].joinable(); ++i) {
     threads[i].join();
-    // The kernel counts a joined thread a moment longer, or until a debugger has seen it exit. Signal 0 only looks it up.
+    // Waits until the kernel stops counting the joined thread, which takes a moment, or until a debugger has seen the exit.
+    // Signal 0 only tests whether the thread exists.
     const auto deadline = boot_clock::now() + std::chrono::milliseconds(100);
     while (::syscall(SYS_tgkill, ::getpid(), ids[i], 0) == 0 && boot_clock::now() < deadline) std::this_thread::yield();
   }
@@ -185,8 +186,8 @@ void c_session::log_problems(const std::vector<std::string>& problems) {
     log_->push({severity::warning, describe_failed_lookup(problem), notice::lookup_failed});
 }
 
-// Called with busy_ set, and resets it. After that, close() may return at any moment, so only this object is safe to
-// use.
+// Called with busy_ set, and resets it. After the reset, close() may return at any moment, and the sink and the scheduler
+// may be gone.
 result<void> c_session::start_handle() {
   set_up_library();
   auto made = std::make_unique<c_handle>();

@@ -28,10 +28,10 @@ bool is_answer(errc code) noexcept {
          code != errc::runtime_inconsistency;
 }
 
-/// A transaction waits at the gate only as long as its connection lasts.
+/// Converts the result of send(). A transaction that waits for the multi_gate fails when its connection ends.
 errc code_of_send(int status) noexcept { return status == gate_is_closed ? errc::connection_loss : to_errc(status); }
 
-/// The limit is low, so that the application's requests can pass between these reads.
+/// The limit for reads in flight that restore watches. It is low, so that the application's requests can pass between them.
 constexpr std::size_t most_watched_again_at_once = 64;
 
 }  // namespace
@@ -107,7 +107,7 @@ errc c_session::submit(std::uint64_t id, const wire::request& of, watch_mode wat
     if (code != errc::ok) refuse(*call, code);
     if (--handle->users == 0) idle_.notify_all();
   }
-  if (status != ZOK) pump();  // The gate needs a probe, or credentials may have waited for this request's reply.
+  if (status != ZOK) pump();  // The multi_gate needs a reply to open, or credentials may have waited for this request.
   return code;
 }
 
@@ -183,7 +183,7 @@ void c_session::pump() {
     const bool at_gate = status == gate_is_closed && connected_ && connection_ == connection;
     const bool retry = at_gate || (next && later && call->what == pending_call::kind::auth);
     if (code != errc::ok && next && !retry) {
-      call->epoch = 0;  // This result is not from a server, so it must not open the gate.
+      call->epoch = 0;  // This result is not from a server, so it must not open the multi_gate.
       noted_.push_back({call, call->ticket, code, clock_.now()});
       post_drain();
     }
@@ -441,8 +441,8 @@ void c_session::note_watch(pending_call& call, const wire::request& of, watch_mo
   }
 }
 
-// Called after a disconnect. If the library reconnects before this has finished, the server closes that connection too
-// because of the oversized packet, and the following one works.
+// Called after a disconnect, to make the library forget the watches that would not fit its setWatches packet. If the library
+// reconnects first, the server closes that connection because of the oversized packet, and the next connection works.
 void c_session::forget_watches(c_handle& handle, zhandle_t* zh) {
   std::vector<watched_node> all;
   {
@@ -456,7 +456,7 @@ void c_session::forget_watches(c_handle& handle, zhandle_t* zh) {
   if (--handle.users == 0) idle_.notify_all();
 }
 
-// With mutex_ held: the server has throttled the read, so it is retried later.
+// With mutex_ held. The server has throttled a read that restores a watch, so the read is retried later.
 void c_session::watch_later(watched_node at) {
   watches_.ask_later(std::move(at));
   clock_.schedule(clock_.now() + options_.session_timeout / 10, [weak = weak_from_this()] {
@@ -473,7 +473,8 @@ void c_session::watch_again() {
     {
       const std::scoped_lock lock(mutex_);
       const bool others_first = leaving_ || left_ || pumping_ || !held_.empty();
-      // The first reply follows the events of the watches that have fired meanwhile, and those need no read.
+      // A new connection starts with one read. Its reply follows the events of the watches that have fired meanwhile, and
+      // those watches need no read.
       const auto most = flushed_ ? most_watched_again_at_once : 1;
       if (closing_ || over_ || !connected_ || others_first || watching_again_ >= most) return;
       next = watches_.next_forgotten();

@@ -102,7 +102,8 @@ bool c_session::leave_server() {
   return gone;
 }
 
-// With delivery_ held, after a disconnect. The library would wait for a silent server until the lease has run out.
+// With delivery_ held, after a disconnect. Limits the attempt to reconnect, because the library would wait for a silent
+// server until the lease has run out.
 void c_session::limit_attempt(const session_event& loss) {
   const auto now = clock_.now();
   if (muted_) return;
@@ -136,8 +137,8 @@ void c_session::change_servers() {
     const std::scoped_lock lock(mutex_);
     if (!addresses_changed_ || pumping_ || closing_ || over_ || !current_ || current_->zh == nullptr) return;
     if (connected_ && (!leaving_ || outstanding_ > 0 || !held_.empty())) return;
-    // After a reconnect, the library's own packets may still be partly sent. The reply to the probe then calls this
-    // again.
+    // After a reconnect, the library's own packets may still be partly sent. In that case, the reply to send_probe() calls
+    // this function again.
     if (!connected_ || flushed_) {
       list = connect_string(addresses_, 0);
       left_ = connected_;
@@ -153,8 +154,8 @@ void c_session::change_servers() {
     give(*call);
   }
   if (!list.empty()) {
-    // One warning of the library prints the list that is being freed. The level stays low, because the I/O thread could
-    // otherwise be inside that warning at each later change.
+    // Disables the library's warnings, because one of them prints the server list while it is being freed. They stay
+    // disabled, because the I/O thread could otherwise be inside that warning at each later change.
     limit_log_level(ZOO_LOG_LEVEL_ERROR);
     handle->log.gate().begin_epoch();
     // An unused address makes the library close its socket, if it has one, and treat the next list as a change.
@@ -217,7 +218,8 @@ void c_session::on_lookup(const std::vector<server_name>& servers, const lookup_
       is_first = addresses_.empty();
       auto merged = is_first ? progress.first_list(addresses_of(servers, options_.known_addresses))
                              : progress.merged_with(addresses_);
-      // libzookeeper believes any server that calls the session expired, and another ensemble may inherit these addresses.
+      // Drops the addresses of deleted names, which another ensemble may inherit. libzookeeper believes any server that
+      // calls the session expired.
       const auto is_withdrawn = [](const server_address& one) { return one.withdrawn; };
       if (!std::all_of(merged.begin(), merged.end(), is_withdrawn)) std::erase_if(merged, is_withdrawn);
       if (!same_set(addresses_, merged)) addresses_changed_ = true;

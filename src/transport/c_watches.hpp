@@ -38,7 +38,7 @@ class c_watches {
 
   /// Returns the watches that the library has to forget after a disconnect.
   [[nodiscard]] std::vector<watched_node> to_forget();
-  /// The library ignores the reply to its packet, which a server may have throttled. So reads confirm every watch.
+  /// Schedules a read to confirm every watch. A server may have throttled the library's setWatches, whose reply the library ignores.
   void doubt_all();
   /// Starts the list of the watches that reads have to restore. Each connection starts a new list.
   void begin_again();

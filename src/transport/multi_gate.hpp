@@ -15,7 +15,8 @@ namespace zkr::transport {
 /// - The transport gives the library credentials, or another list of servers.
 /// - The transport finds the log switched off, and so may have missed an error.
 ///
-/// The gate opens when a server has answered a request of the current epoch, because that reply follows both others.
+/// The gate opens when a server has answered a request of the current epoch. That reply comes after the replies to the
+/// handshake and to the credentials.
 class multi_gate {
  public:
   void begin_epoch() {

@@ -100,7 +100,7 @@ class native_session final : public std::enable_shared_from_this<native_session>
   // native_session.cpp. All but the first two run on the scheduler's thread.
   void enter(phase next);
   void detach_sink();
-  /// Also passes sink::pace() on to the search.
+  /// Returns sink::lease_ends(), and also passes sink::pace() to `search_`.
   time_point lease_ends();
   void log(int level, const std::string& line);
   void notify(notice what, const std::string& line);
@@ -169,11 +169,12 @@ class native_session final : public std::enable_shared_from_this<native_session>
   // Only the scheduler's thread uses the rest.
   std::vector<link> overdue_;  // abandoned attempts, which stay open only to show whether their servers are slow
   bool was_ever_ready_ = false;
-  bool has_paused_ = false;      // since the last connection; further rounds are not logged
-  bool has_logged_tls_ = false;  // a TLS failure of those further rounds
+  bool has_paused_ = false;  // A round of attempts has failed since the last connection. Further rounds are not logged.
+  bool has_logged_tls_ = false;  // A TLS failure was logged although `has_paused_` is set.
   scheduler::timer timer_ = 0;
   std::uint64_t timer_generation_ = 0;
-  // These handlers may own the session. The timer of the phase `closing` owns them, so a scheduler that ends frees them.
+  // These handlers may own the session, so the pointer is weak. The timer of the phase `closing` owns them, so that they are
+  // freed even if the scheduler ends first.
   std::weak_ptr<handlers> close_handlers_;
 };
 

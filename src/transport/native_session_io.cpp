@@ -53,7 +53,7 @@ unique_function<void()> native_session::flush_task(const link& on, send_buffer::
   return [weak = weak_from_this(), to = std::weak_ptr(on), which] {
     const auto self = weak.lock();
     if (!self || !self->is_own_process()) return;
-    // A batch may outlive the client and its scheduler. Closing sends what is left.
+    // A batch of handlers may outlive the client and its scheduler. Nothing is lost then, because close() sends the unsent bytes.
     const std::scoped_lock not_closed(self->mailbox_->mutex);
     const auto there = self->mailbox_->clock != nullptr ? to.lock() : nullptr;
     if (!there) return;
@@ -80,7 +80,7 @@ void native_session::flush(const link& on, std::unique_lock<detail::spinning_mut
 }
 
 void native_session::wait_readable() {
-  // A closed stream calls nothing back, so the pointer is that of the current link or of an overdue one.
+  // A closed stream calls no handler, so `on` is the current connection or an element of `overdue_`.
   link_->wire->when_readable([weak = weak_from_this(), on = link_.get()] {
     if (const auto self = weak.lock()) on == self->link_.get() ? self->read() : self->on_late_reply(on);
   });
@@ -176,7 +176,7 @@ void native_session::on_arrival(const protocol::arrival& what, time_point now) {
                    "enforces (sessionRequireClientSASLAuth or enforce.auth.enabled)"});
     return to_sink([&](sink& to) { fail(to, {what.of}, errc::auth_failed, now); });
   }
-  // The replies that follow would overtake the events of these watches, and a cache would count as current without them.
+  // Reconnects, because later replies would arrive without the events of these watches, and a stale cache would seem current.
   if (what.header.xid == wire::xid_set_watches && what.header.code == errc::throttled) {
     lose_connection({cause::closed, "the server throttled the request that restores the watches"});
     return to_sink([&](sink& to) { fail(to, {what.of}, errc::connection_loss, now); });

@@ -131,7 +131,7 @@ struct checker {
     }
     return errc::ok;
   }
-  /// Inside a transaction only: the library cannot send it alone.
+  /// A check is valid only inside a transaction, because the library cannot send it alone.
   errc operator()(const wire::check_request& of) const { return check_node(of.path); }
   template <typename Other>
   errc operator()(const Other&) const {

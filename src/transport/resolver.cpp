@@ -113,7 +113,7 @@ bool means_unknown_name(int failure) noexcept { return failure == EAI_NONAME || 
 
 resolver_answer ask_resolver(const std::string& host) {
   addrinfo hints{};
-  // Both families, whatever this machine's own addresses are: an address that cannot be reached costs one attempt.
+  // Asks for IPv4 and IPv6, whatever addresses this machine has. An unreachable address costs only one attempt.
   hints.ai_family = AF_UNSPEC;
   hints.ai_socktype = SOCK_STREAM;
   hints.ai_flags = AI_CANONNAME;  // It costs no query.
@@ -125,8 +125,8 @@ resolver_answer ask_resolver(const std::string& host) {
   return answer;
 }
 
-/// A search domain that always fails makes each deleted name look like an outage. The client would then keep an address that
-/// another ensemble may inherit. So it asks for the name under which it has found the host.
+/// Whether the full name under which the host was last found no longer exists. The short name cannot show that: if a search domain
+/// always fails, a deleted name looks like a DNS outage. The client would then keep an address that another ensemble may inherit.
 bool was_deleted(const std::string& host) {
   const auto name = canonical_names::of_process().find(host);
   return name && means_unknown_name(ask_resolver(*name).failure);

@@ -70,13 +70,13 @@ struct resolver {
 };
 
 struct resolved_servers {
-  std::vector<server_address> addresses;  ///< Without duplicates, arranged, not empty.
+  std::vector<server_address> addresses;  ///< Not empty, without duplicates, ordered by the resolver.
   std::vector<std::string> problems;      ///< A line for each host that has no address at present.
 };
 
 /// Looks up all hosts. Blocks as long as the lookups do. After a temporary failure, a host keeps its `known` addresses.
 ///
-/// @par Errors  resolve_failed where no host has an address; the message names the first, and why.
+/// @par Errors  resolve_failed if no host has an address; the message names the first host and the reason.
 [[nodiscard]] result<resolved_servers> resolve(const std::vector<server_name>& servers, const resolver& how,
                                                const std::vector<server_address>& known = {});
 

@@ -22,7 +22,7 @@ class send_buffer {
  public:
   /// With more requests in flight, a system call for each costs more than passing them to the scheduler's thread.
   static constexpr std::size_t few_requests = 16;
-  /// The same holds if a thread submits more than `few_in_a_row` requests with less than `in_a_row` between them.
+  /// Requests also go to the scheduler's thread if a thread submits more than `few_in_a_row`, less than `in_a_row` apart.
   static constexpr int few_in_a_row = 4;
   static constexpr std::chrono::microseconds in_a_row{10};
   /// The longest time that a handler's request waits for the later handlers of its batch.
@@ -39,7 +39,7 @@ class send_buffer {
     timer,      ///< A timer of `longest_hold`, in case a later handler of that batch blocks.
   };
 
-  /// The flushes that the session must start or arrange. If there is none, one that is pending will take the request.
+  /// The flushes that the session must start or schedule. If none is set, a pending flush will send the request.
   struct flushes {
     bool now = false;
     bool on_scheduler = false;

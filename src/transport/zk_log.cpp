@@ -33,7 +33,7 @@ std::array<registered, channels>& registry() {
 void receive_on(std::size_t number, const char* line) {
   if (line == nullptr) return;
   auto parsed = parse_log_line(line);
-  // zoo_amulti logs such lines while its caller holds the gate.
+  // Ignores these lines, because zoo_amulti logs them while its caller holds the multi_gate's lock.
   if (parsed.level > severity::warning || parsed.text == "out of memory") return;
   auto& entry = registry()[number];
   if (parsed.level == severity::error) entry.close_gates();

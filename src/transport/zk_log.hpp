@@ -27,7 +27,7 @@ struct log_line {
 /// Parses "2026-01-02 03:04:05,678:99(0x7f01):ZOO_WARN@do_io@380: text". Any other line gets the level `info`.
 [[nodiscard]] log_line parse_log_line(std::string_view line);
 
-/// Switches the library's log on, for errors only, if the program has switched it off. The caller must not hold a gate.
+/// Switches the library's log on, for errors only, if the program has switched it off. The caller must not hold a multi_gate's lock.
 void keep_errors_logged();
 
 /// Queues log lines for a sink, with a rate limit, because a disconnected handle can log 15,000 lines per second. After
@@ -58,8 +58,8 @@ class log_queue {
   std::uint64_t dropped_ = 0;
 };
 
-/// A callback function for one handle. There are 128 of them in a process; further handles share one that
-/// drops their lines. An error of one such handle closes the gates of all of them.
+/// The log callback of one handle. A process has 128 such callbacks. Further handles share one more, which drops their
+/// lines. An error of one of those handles closes the multi_gate of each of them.
 class log_channel {
  public:
   using function = void (*)(const char* line);

@@ -27,21 +27,21 @@ class attempts {
   /// @param longest  The time limit of an attempt if nothing is urgent.
   explicit attempts(duration longest) noexcept : longest_(longest) {}
 
-  /// The time limit of an attempt that begins `searched` after a holder has lost its connection.
+  /// Returns the time limit of an attempt by a client that holds a lock, and lost its connection `searched` ago.
   [[nodiscard]] static duration limit_of_holder(duration searched, duration timeout) noexcept {
     return std::max(timeout / 20, searched / 3);
   }
-  /// The time limit at a server that has replied to an abandoned attempt after `took`.
+  /// Returns the time limit for a slow server, whose reply to an abandoned attempt has arrived after `took`.
   [[nodiscard]] static duration limit_of_slow_server(duration took, duration timeout) noexcept {
     return std::min(3 * took, timeout / 2);
   }
-  /// A holder waits as long for a SASL reply as for a lease renewal, which it cannot send before it has authenticated.
+  /// A lock holder waits as long for a SASL reply as for a lease renewal, because it cannot renew before it has authenticated.
   [[nodiscard]] static time_point deadline_of_sasl_reply(time_point now, time_point lease_ends,
                                                          duration timeout) noexcept {
     return now < lease_ends ? now + timeout * 3 / 20 : no_deadline;
   }
 
-  /// Records a disconnect. The backoff goes on if the previous one was recent, unless the client wanted this one.
+  /// Records a disconnect. The backoff restarts if the client `wanted` the disconnect, or the previous disconnect was not recent.
   void lost(time_point now, duration timeout, bool wanted) noexcept {
     if (wanted || now >= last_loss_ + timeout / 3) {
       tried_ = 0;
@@ -50,7 +50,8 @@ class attempts {
     last_loss_ = now;
   }
 
-  /// A server has stalled behind what may be a load balancer. For T/4, four of five attempts are brief.
+  /// Gives four of five attempts a short time limit, for a quarter of the session timeout. It is called when a server has
+  /// stalled behind what may be a load balancer.
   void begin_fast_retries(time_point now, duration timeout) noexcept {
     if (!retries_fast(now)) fast_attempts_ = 0;
     fast_retries_end_ = now + timeout / 4;
@@ -89,7 +90,7 @@ class attempts {
       return std::min(longest_, is_brief ? std::clamp(4 * fastest_, at.timeout / 80, usual) : usual);
     }
     if (at.now >= at.session_ends) return longest_;
-    // Silent servers must not use up the time that the last good one needs.
+    // Divides the session's remaining time, so that silent servers leave enough for a working server that is tried last.
     return std::min(longest_, std::max((at.session_ends - at.now) / (untried + 1), least));
   }
 
@@ -103,7 +104,7 @@ class attempts {
   const duration longest_;
   duration took_ = duration::zero();
   duration fastest_ = duration::zero();
-  std::size_t tried_ = 0;  // since the last pause
+  std::size_t tried_ = 0;  // The attempts since the last pause.
   time_point since_ = time_point::min();
   time_point last_loss_ = time_point::min();
   time_point last_began_ = time_point::min();

@@ -14,7 +14,7 @@
 namespace zkr::transport {
 namespace {
 
-/// How long an answer waits for the other names. Without this wait, all clients would choose the server that resolves first.
+/// How long a finished lookup waits for the other lookups. Otherwise all clients would choose the server that resolves first.
 constexpr std::chrono::milliseconds wait_for_other_names{100};
 
 struct lookup_round {

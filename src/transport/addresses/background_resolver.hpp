@@ -14,7 +14,7 @@ namespace zkr::transport {
 
 /// What the lookups of a server list have found so far.
 struct lookup_progress {
-  std::vector<server_address> addresses;  ///< Arranged, without duplicates.
+  std::vector<server_address> addresses;  ///< Ordered by the resolver, without duplicates.
   std::vector<std::string> pending;       ///< The names whose lookups are still running.
   std::vector<std::string> unanswered;    ///< The names whose lookups have failed temporarily.
   std::vector<std::string> unknown;       ///< The names that do not exist.
@@ -25,7 +25,7 @@ struct lookup_progress {
   /// Returns the list that replaces `known`. A name keeps its old addresses until a lookup of it succeeds.
   /// New addresses come first, so that they do not wait behind a server that has failed. The others keep their order.
   [[nodiscard]] std::vector<server_address> merged_with(const std::vector<server_address>& known) const;
-  /// Like merged_with(), but for a new transport: the list has a new order, and no withdrawn addresses.
+  /// Like merged_with(), but for a new transport. The list has a new order, and omits the addresses of deleted names.
   [[nodiscard]] std::vector<server_address> first_list(const std::vector<server_address>& known) const;
 };
 

@@ -54,8 +54,8 @@ class connect_failures {
     return furthest()->why.text;
   }
 
-  /// Returns "ADDRESS: REASON" for the attempt that got furthest, and for the newest of several such attempts. A failed
-  /// lookup follows it.
+  /// Returns "ADDRESS: REASON" for the attempt that got furthest, or for the newest of several such attempts. The failure of
+  /// a lookup, if any, is appended.
   [[nodiscard]] std::string most_informative() const {
     const auto best = furthest();
     auto text =

@@ -10,8 +10,9 @@
 
 namespace zkr::transport {
 
-/// Collects the servers' replies about one session until a server resumes it. Any address may have passed to another ensemble,
-/// which calls our sessions expired and creates sessions that our servers do not know. See docs/design/connecting.md.
+/// Collects the servers' replies about one session until a server resumes it. One reply proves little, because an address
+/// may now belong to another ensemble. That ensemble calls our sessions expired, and creates sessions that our servers do
+/// not know. See docs/design/connecting.md.
 class session_vote {
  public:
   /// Keeps the attempts away from a server that has created a session which no other server has confirmed.
@@ -20,8 +21,8 @@ class session_vote {
     avoided_until_ = until;
   }
   [[nodiscard]] const std::optional<server_address>& avoided() const noexcept { return avoided_; }
-  /// Records that there is no majority yet. A lasting tie ends the exclusion, because with local sessions, the vote is tied
-  /// whenever one of three servers is down.
+  /// Records that no majority has called the session expired yet. After three rounds, the avoided server may be tried again,
+  /// because with local sessions there is no majority whenever one of three servers is down.
   void tied() noexcept {
     constexpr std::size_t most_rounds = 3;
     if (rounds_ >= most_rounds) avoided_until_ = time_point::min();
@@ -43,8 +44,8 @@ class session_vote {
   [[nodiscard]] const std::vector<server_address>& deniers() const noexcept { return deniers_; }
   [[nodiscard]] time_point first_denial() const noexcept { return first_denial_; }
 
-  /// Whether most of the `current` servers have denied the session. If its timeout has passed, one denial is enough once all
-  /// servers have been tried.
+  /// Whether most of the `current` servers have called the session expired. After the session timeout, one such reply is
+  /// enough once all servers have been tried.
   [[nodiscard]] bool shows_expiry(const std::vector<server_address>& current, bool timeout_has_passed) const {
     auto votes = current;
     std::erase_if(votes,
@@ -58,9 +59,9 @@ class session_vote {
   std::optional<server_address> avoided_;
   time_point avoided_until_;
   std::vector<server_address> deniers_;
-  std::vector<server_address> asked_;  // since the first denial
+  std::vector<server_address> asked_;  // The servers tried since the first "session expired" reply.
   time_point first_denial_;
-  std::size_t rounds_ = 0;  // how often the first denier has replied
+  std::size_t rounds_ = 0;  // How often the first server of `deniers_` has replied.
 };
 
 }  // namespace zkr::transport

@@ -62,7 +62,7 @@ data_comparison compare_data(const std::vector<data_summary>& servers, std::size
   return found;
 }
 
-// ZOOKEEPER-4394 and ZOOKEEPER-4712 are fixed in 3.9.3, and ZOOKEEPER-4925, which only 3.9.3 has, in 3.9.4.
+// Release 3.9.3 fixes ZOOKEEPER-4394 and ZOOKEEPER-4712, but introduces ZOOKEEPER-4925. Release 3.9.4 fixes that too.
 bool can_lose_committed_writes(std::string_view version) {
   const auto release = parse_release(version);
   return release && release->front() == 3 && *release < release_number{3, 9, 4};

@@ -275,7 +275,7 @@ result<void> ensemble_member::prepare_directories() const {
       return failed(directory, bad.message());
   }
   std::error_code ignored;
-  // A server that has started without a vote has written the epoch -1. It rejects that once it has a snapshot.
+  // Deletes the epoch -1, which a server writes if it starts without a vote. The server rejects that epoch once it has a snapshot.
   for (const char* name : {"currentEpoch", "acceptedEpoch"}) {
     if (const auto file = data_ / "version-2" / name; first_word(file) == "-1") fs::remove(file, ignored);
   }

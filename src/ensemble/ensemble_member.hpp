@@ -71,23 +71,23 @@ class ensemble_member {
   /// Whether `port()` is a TLS port, because the server has no plaintext port.
   [[nodiscard]] bool tls_only() const noexcept { return tls_only_; }
   [[nodiscard]] const member_config& config() const noexcept { return config_; }
-  /// Whether it has a dynamic configuration file, but the ensemble's newest configuration does not list it.
+  /// Whether the server has a dynamic configuration file, but the ensemble's newest configuration does not list the server.
   [[nodiscard]] bool removed() const noexcept { return removed_; }
   [[nodiscard]] const std::filesystem::path& directory() const noexcept { return folder_; }
   [[nodiscard]] std::filesystem::path log() const { return folder_ / "log"; }
   [[nodiscard]] member_status status() const;
-  /// Whether it is a voter according to the configuration. An observer is not.
+  /// Whether the server is a voter according to the configuration. An observer is not.
   [[nodiscard]] bool votes() const noexcept { return votes_; }
   /// The number of voters in the ensemble, including those on other hosts.
   [[nodiscard]] std::size_t voters() const noexcept { return voters_; }
-  /// Whether its directories hold transactions. The empty snapshot of a server that was merely started does not count.
+  /// Whether the server's directories hold transactions. The empty snapshot of a server that was merely started does not count.
   [[nodiscard]] bool has_data() const;
   /// The voters whose directories are not on this host.
   [[nodiscard]] const std::vector<detail::published_server>& remote_voters() const noexcept { return remote_voters_; }
   /// Whether `start()` tells Apache ZooKeeper not to vote without data. That is necessary if the data of some voters cannot
   /// be seen from here. The file data/initialize allows the vote once, and the server then deletes it.
   [[nodiscard]] bool needs_data_to_vote() const noexcept { return votes_ && !remote_voters_.empty(); }
-  /// Whether it has any snapshot. A server writes one as soon as it may vote.
+  /// Whether the server has any snapshot. It writes one as soon as it may vote.
   [[nodiscard]] bool has_snapshot() const;
   [[nodiscard]] std::filesystem::path initialize_file() const { return data_ / "initialize"; }
   /// Creates or deletes the file that lets the server vote without data at its next start.
@@ -100,7 +100,7 @@ class ensemble_member {
   [[nodiscard]] const std::filesystem::path& log_directory() const noexcept {
     return data_log_.empty() ? data_ : data_log_;
   }
-  /// Whether it has any transaction log. A server creates the first one at its first transaction.
+  /// Whether the server has any transaction log. It creates the first log at its first transaction.
   [[nodiscard]] bool has_log() const;
   /// Whether its data directory or one of its configuration files is missing.
   [[nodiscard]] bool lost() const;
@@ -120,7 +120,7 @@ class ensemble_member {
   /// Starts the server in the background, so that it outlives this process. It does nothing if the server is running,
   /// or if another process is starting it.
   [[nodiscard]] result<void> start(const apache_installation& with) const;
-  /// Sends a signal, if it runs.
+  /// Sends a signal to the server, if it is running.
   void signal(int number) const;
   /// Sends SIGTERM, and SIGKILL after `timeout`. It fails, and keeps the file `pid`, if the process does not exit.
   [[nodiscard]] result<void> stop(std::chrono::milliseconds timeout) const;

@@ -155,8 +155,9 @@ void four_letter_query::write() {
     return fail("TLS is not available; link the program with zkrecipes_tls");
   }
   (void)stream_->write(command);
-  // A TLS port waits for a fifth byte before it rejects plaintext, so it would look like a stalled server. That byte is
-  // sent only late, and only after srvr: a server that leaves it unread resets the connection, which can cut a long reply.
+  // Schedules a newline as a fifth byte. A TLS port waits for five bytes before it rejects plaintext, and would look like a
+  // stalled server. A plaintext server that leaves the byte unread resets the connection, which can truncate a long reply.
+  // The newline is therefore delayed, and is used only with srvr.
   if (!target_.tls && command == "srvr") {
     const auto now = boot_clock::now();
     newline_at_ = now + std::min(newline_delay, (until_ - now) / 2);
@@ -179,8 +180,8 @@ void four_letter_query::read() {
   fail("its reply is longer than 64 MiB");
 }
 
-// A process has accepted the connection, so the server may well be serving others. It is a matter of timing whether the
-// close arrives as the end of the stream or as a reset.
+// Fails the query for a connection that was accepted and then closed. The server may still be serving other clients. Timing
+// decides whether the close arrives as the end of the stream or as a reset.
 void four_letter_query::fail_as_closed(std::string tls_reason) {
   current_.accepted = current_.closed = true;
   if (target_.tls) return fail(std::move(tls_reason));

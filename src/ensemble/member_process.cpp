@@ -101,7 +101,8 @@ std::vector<std::string> member_flags(const ensemble_member& member) {
       "-Dorg.slf4j.simpleLogger.dateTimeFormat=yyyy-MM-dd'T'HH:mm:ss.SSSXXX"};
   if (member.needs_data_to_vote()) flags.emplace_back("-Dzookeeper.db.autocreate=false");
   const auto is_on = [&config](const char* key) { return detail::ascii_lower(config.value(key)) == "true"; };
-  if (is_on("sslQuorum") || is_on("portUnification")) {  // Not every zoo.cfg with TLS has these two settings.
+  // TLS between servers needs two settings that zoo.cfg may lack.
+  if (is_on("sslQuorum") || is_on("portUnification")) {
     flags.insert(flags.end(),
                  {"-Dzookeeper.leader.closeSocketAsync=true", "-Dzookeeper.learner.closeSocketAsync=true"});
   }
@@ -117,10 +118,10 @@ std::vector<std::string> member_flags(const ensemble_member& member) {
                        [&](const char* name) { return flag == fmt::format("-XX:+Use{}GC", name); });
   };
   const bool has_collector = std::any_of(given.begin(), given.end(), is_collector);
-  if (has_collector) flags.emplace_back("-XX:-UseSerialGC");  // Java refuses to start with two.
+  if (has_collector) flags.emplace_back("-XX:-UseSerialGC");  // Java rejects two garbage collectors.
   if (tick > 0ms && tick < shortest_untuned_tick) {
-    // ZGC is experimental in Java 11, and Java 8 lacks it. The optimising compiler shortens the snapshot that a new
-    // leader takes. Without the last flag, a busy disk can prolong a pause.
+    // These flags shorten pauses. ZGC is experimental in Java 11, and Java 8 lacks it. The optimizing compiler speeds up the
+    // snapshot that a new leader takes. Without PerfDisableSharedMem, a busy disk can prolong a pause.
     flags.insert(flags.end(), {"-XX:+IgnoreUnrecognizedVMOptions", "-XX:+UnlockExperimentalVMOptions",
                                "-XX:TieredStopAtLevel=4", "-XX:+PerfDisableSharedMem"});
     if (!has_collector) flags.insert(flags.end(), {"-XX:-UseSerialGC", "-XX:+UseZGC"});

@@ -74,7 +74,7 @@ void read_answer(std::string_view text, member_status& into) {
   into.zxid = static_cast<std::int64_t>(zxid.starts_with("0x") ? number<std::uint64_t>(zxid.substr(2), 16)
                                                                : number<std::uint64_t>(zxid));
   into.connections = number<std::size_t>(field(text, "Connections: "));
-  if (into.connections > 0 && !is_from_keeper(text)) --into.connections;  // one is ours
+  if (into.connections > 0 && !is_from_keeper(text)) --into.connections;  // The count includes this query.
   into.nodes = number<std::size_t>(field(text, "Node count: "));
 }
 

@@ -61,13 +61,14 @@ int verify_with_intermediates(X509_STORE_CTX* first, void* /*unused*/) {
   return verified ? 1 : 0;
 }
 
-/// Finds the CRLs for the current certificate. The trust anchor has none: the scope of its own list need not include it.
+/// Finds the CRLs for the current certificate. Returns none for the trust anchor, which may be outside the scope of its own CRL.
 STACK_OF(X509_CRL) * find_crls(const X509_STORE_CTX* check, const X509_NAME* issuer) {
   const bool is_anchor = X509_STORE_CTX_get_error_depth(check) == sk_X509_num(X509_STORE_CTX_get0_chain(check)) - 1;
   return is_anchor ? nullptr : X509_STORE_CTX_get1_crls(check, issuer);
 }
 
-/// X509_V_FLAG_USE_DELTAS would read only one delta CRL, and only if the certificate or the base CRL points to it.
+/// Whether any delta CRL revokes the current certificate. X509_V_FLAG_USE_DELTAS would read only one delta CRL, and only if
+/// the certificate or the base CRL points to it.
 bool is_on_delta_crl(const X509_STORE_CTX* check) {
   X509* const certificate = X509_STORE_CTX_get_current_cert(check);
   auto* const lists = find_crls(check, X509_get_issuer_name(certificate));
@@ -95,7 +96,7 @@ int amend_crl_verdict(int is_valid, X509_STORE_CTX* check) {
 /// Checks each certificate of a chain against the CRL of its issuer, if the store has one. OpenSSL alone would require a
 /// CRL of every CA, and so reject all certificates of a second CA that publishes none.
 void obey_revocation_lists(X509_STORE* store) {
-  // Without extended support, OpenSSL takes a delta CRL for a newer complete one.
+  // Without X509_V_FLAG_EXTENDED_CRL_SUPPORT, OpenSSL mistakes a delta CRL for a newer complete CRL.
   X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL | X509_V_FLAG_EXTENDED_CRL_SUPPORT);
   X509_STORE_set_lookup_crls(store, find_crls);
   X509_STORE_set_verify_cb(store, amend_crl_verdict);
@@ -105,7 +106,8 @@ owned<BIO> reader_of(const std::string& text) {
   return owned<BIO>(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
 }
 
-/// An OpenSSL that was not built for this system, such as that of the tool's archive, does not know where its CA certificates are.
+/// Loads the system's CA certificates. An OpenSSL that was built for another system, as in the tool's archive, does not know
+/// their path.
 void use_system_authorities(SSL_CTX* into) {
   SSL_CTX_set_default_verify_paths(into);
   if (std::getenv(X509_get_default_cert_file_env()) != nullptr ||
@@ -121,8 +123,9 @@ void use_system_authorities(SSL_CTX* into) {
   ERR_clear_error();
 }
 
-/// Gives the archive's OpenSSL the system's settings, as far as it understands them. If it loaded that file by itself, an option of
-/// Red Hat's OpenSSL would make its initialization fail. scripts/archive therefore gives it another directory.
+/// Loads the system's openssl.cnf into the OpenSSL of the tool's archive, as far as that OpenSSL understands the file. If
+/// OpenSSL loaded the file by itself, a Red Hat option in it would make the initialization fail. scripts/archive therefore
+/// builds OpenSSL with another configuration directory.
 /// @return False if OpenSSL has found its settings by itself.
 bool use_system_settings() {
   if (std::string_view(X509_get_default_cert_area()) != "/etc/zkrecipes/ssl") return false;
@@ -233,7 +236,8 @@ std::vector<context::stamp> context::look_at_files() const {
     found.push_back({file, seen.st_mtim.tv_sec * second + seen.st_mtim.tv_nsec, seen.st_size});
   };
   for (const std::string* file : {&files.ca_file, &files.certificate_file, &files.key_file}) look_at(*file);
-  // OpenSSL reads each file of these directories only once, and overwriting a file does not change its directory.
+  // Checks each file for changes. OpenSSL reads a file of these directories only once, and overwriting it does not change
+  // the directory.
   for (const std::string& file : files_in(files.ca_folder)) look_at(file);
   return found;
 }
@@ -269,7 +273,8 @@ owned<SSL_CTX> context::read_files(std::string& problem) const {
     cause = last_error();
     return refuse(files.ca_folder, "cannot use this path as a directory of CA certificates");
   }
-  // `openssl rehash` skips a file with several entries. Only its links make a certificate trusted, but every CRL counts.
+  // Loads the CRLs of every file, because `openssl rehash` skips a file with several entries. A certificate, in contrast, is
+  // trusted only if it has a hashed name.
   for (const std::string& file : files_in(files.ca_folder)) {
     std::error_code none;
     std::string is_no_pem;

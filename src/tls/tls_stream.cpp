@@ -205,7 +205,7 @@ class tls_stream final : public wire::stream, public std::enable_shared_from_thi
     return {taken, over_};
   }
 
-  // A read would continue the TLS handshake, and send the buffered request.
+  // Asks the underlying stream, because a TLS read would continue the handshake and send the buffered request.
   [[nodiscard]] bool peer_has_closed() override { return below_->peer_has_closed(); }
 
   [[nodiscard]] wire::ending end_reason() const override {
@@ -363,7 +363,7 @@ class tls_stream final : public wire::stream, public std::enable_shared_from_thi
   // Only the stream's thread uses these members.
   handler on_room_;
   bool waits_for_room_ = false;
-  bool closed_ = false;  // its writer also holds mutex_
+  bool closed_ = false;  // Written with mutex_ held.
 };
 
 class wrapper final : public wire::tls_wrapper {

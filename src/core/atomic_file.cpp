@@ -45,7 +45,7 @@ bool copy_permissions(const std::string& from, const struct ::stat& old, int to)
   if (length <= 0) ::fremovexattr(to, acl_attribute);  // The directory's default ACL must not add readers.
   const bool same_acl =
       length <= 0 || ::fsetxattr(to, acl_attribute, acl.data(), static_cast<std::size_t>(length), 0) == 0;
-  // If the group bits would now apply to other users, they are cleared.
+  // Clears the group permissions if the group or the ACL could not be copied, because they would apply to other users.
   const mode_t mode = old.st_mode & (same_group && same_acl ? 0777U : 0707U);
   struct ::stat now {};
   // A file system without modes rejects fchmod, and gives every file the same mode.

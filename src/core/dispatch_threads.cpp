@@ -35,7 +35,7 @@ class dispatch_threads::pool : public std::enable_shared_from_this<pool> {
   void execute(unique_function<void()> work) {
     if (process_number() != process_) return;  // a forked child has no threads to run it
     bool needs_check = false;
-    // Keeps the pool alive, because the work may destroy it before the notification.
+    // This pointer keeps the pool alive, because the queued work may destroy the pool before notify_one() is called.
     std::shared_ptr<std::condition_variable> called;
     {
       const std::scoped_lock lock(mutex_);

@@ -39,17 +39,17 @@ struct event_loop::impl {
 
   impl() {
     const int fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
-    // Asio reports the lack of its own descriptors in the same way.
+    // Throws std::system_error, as Asio does when it cannot create its own descriptors.
     if (fd < 0)
       std::rethrow_exception(std::make_exception_ptr(std::system_error(errno, std::system_category(), "timerfd")));
     alarm.assign(fd);
   }
 
-  /// A forked child shares the descriptors but has no loop thread, so it would set its parent's timer or
-  /// wake its parent.
+  /// False after finish(), and in a forked child. A child shares the descriptors but has no loop thread, so it would set its
+  /// parent's timer or wake its parent.
   [[nodiscard]] bool takes_work() const noexcept { return process_number() == process && !finished; }
 
-  // With the mutex held. An alarm that is too early stays, because run_due() then sets the next one. Most timers are
+  // With the mutex held. Sets the timerfd, unless it already fires earlier: run_due() then sets it again. Most timers are
   // cancelled, so this saves a system call for each.
   void arm() noexcept {
     const auto next = queue.next().value_or(no_deadline);

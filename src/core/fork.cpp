@@ -30,8 +30,8 @@ descriptor_entry* first_entry = nullptr;  // guarded by held_during_fork
 std::atomic<int> fork_delays = 0;         // grows only while held_during_fork is locked
 std::atomic<unsigned> fork_depth = 0;
 
-// A child may close all its descriptors, use their numbers for other files, and fork again. This value of F_SETSIG tells a
-// wakeup from such a file. The kernel never sends the signal, because an eventfd does not support O_ASYNC.
+// This F_SETSIG value identifies our eventfds. A child may close all its descriptors, reuse their numbers for other files, and fork
+// again, and those files must not be replaced. The kernel never sends the signal, because an eventfd does not support O_ASYNC.
 constexpr int wakeup_mark = SIGSTOP;
 
 int open_wakeup() noexcept {
@@ -40,10 +40,10 @@ int open_wakeup() noexcept {
   return number;
 }
 
-/// Returns `number`, or -1 if that is no longer a wakeup.
+/// Replaces the eventfd `number` with a new one. Returns `number`, or -1 on failure or if the descriptor is no longer our eventfd.
 int replace_wakeup(int number) noexcept {
   if (::fcntl(number, F_GETSIG) != wakeup_mark) return -1;
-  ::close(number);  // The process may be at its limit of descriptors.
+  ::close(number);  // Closed first, because the process may be at its limit of descriptors.
   const int fresh = open_wakeup();
   if (fresh < 0 || fresh == number) return fresh;
   const int moved = ::dup3(fresh, number, O_CLOEXEC);

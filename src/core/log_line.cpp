@@ -45,7 +45,7 @@ bool write_to_stderr(std::string line) {
   sigset_t earlier;
   ::sigpending(&earlier);
   if (::write(STDERR_FILENO, line.data(), line.size()) >= 0 || (errno != EPIPE && errno != EFBIG)) return true;
-  // Discard the signal that this write has raised, unless it has merged with one that belongs to the program.
+  // Discards the signal that this write has raised, unless the same signal was already pending for the program.
   const int number = errno == EPIPE ? SIGPIPE : SIGXFSZ;
   sigset_t raised;
   sigemptyset(&raised);

@@ -52,7 +52,7 @@ class timer_queue {
 
  private:
   static constexpr auto none = std::numeric_limits<std::uint32_t>::max();
-  static constexpr unsigned half = 32;  // a timer ID has the slot's generation above its index + 1
+  static constexpr unsigned half = 32;  // A timer ID is (generation << half) | (slot index + 1).
 
   struct slot {
     Work work = {};

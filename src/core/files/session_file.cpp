@@ -84,7 +84,8 @@ void session_file::unlock() noexcept {
   ::flock(file_.get(), LOCK_UN);  // A child that has just been forked may not have closed its copy yet.
 }
 
-// Locking the file again could make a successor fail. At worst, this erases a record that was written a moment ago.
+// Works without the file lock, because taking it again could make the next process fail to get it. At worst, this erases a
+// record that the next process has written a moment ago.
 void session_file::erase() noexcept {
   if (origin_.inherited()) return;
   const std::scoped_lock lock(mutex_);

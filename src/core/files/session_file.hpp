@@ -40,7 +40,7 @@ class session_file {
   [[nodiscard]] const std::string& predecessor() const noexcept { return predecessor_; }
   /// Stores a record, which ends with a newline. It has no effect after unlock(). @return false if the file cannot be written.
   [[nodiscard]] bool write(std::string_view record);
-  /// Lets a successor have the file. Like erase(), it has no effect in a forked child.
+  /// Unlocks the file for the next process. Like erase(), it has no effect in a forked child.
   void unlock() noexcept;
   /// Erases the record, unless a successor has replaced it.
   void erase() noexcept;

@@ -21,12 +21,13 @@ namespace zkr::platform {
   const auto fails = [](const std::string& name) {
     std::array<unsigned char, NS_PACKETSZ> reply{};
     h_errno = 0;
-    // A query that succeeds shows an outage that has just ended.
+    // If the query succeeds now, getaddrinfo() has failed because of an outage that has just ended.
     return res_search(name.c_str(), ns_c_in, ns_t_a, reply.data(), NS_PACKETSZ) >= 0 || h_errno == TRY_AGAIN;
   };
   if (fails(host)) return true;
   if (host.ends_with('.')) return false;
-  // That query has filled this thread's _res with the first six search domains. The next one may reload it.
+  // The query for `host` has filled this thread's _res with the first six search domains. They are copied, because the next
+  // query may reload _res.
   std::vector<std::string> domains;
   for (std::size_t i = 0; i < MAXDNSRCH && _res.dnsrch[i] != nullptr; ++i) domains.emplace_back(_res.dnsrch[i]);
   for (const auto& domain : domains) {

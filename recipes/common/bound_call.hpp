@@ -7,7 +7,8 @@
 
 namespace zkr::recipes {
 
-/// The blocking and the callback form of one operation. It refers to its arguments, so use it in the expression that creates it.
+/// Offers one operation as a blocking call and as a call with a callback. The object holds references to the arguments, so
+/// use it only in the expression that creates it.
 template <typename Start>
 struct bound_call {
   /// Starts the operation and waits for its result. In a callback it fails with `would_deadlock`.

@@ -61,7 +61,7 @@ class healthy_campaign : public std::enable_shared_from_this<healthy_campaign> {
   const campaign_starter start_;
   handler<leadership> done_;
   const zkr::detail::deadline deadline_;  // It covers all rounds.
-  const std::shared_ptr<void> reading_;   // so that a candidate that recovers can lead at once
+  const std::shared_ptr<void> reading_;   // Keeps the lease fresh, so that a recovered candidate can lead at once.
 };
 
 }  // namespace

@@ -40,8 +40,8 @@ class claim_register {
     taken_.erase({session_id, czxid});
   }
 
-  /// A write that expects this version may still reach any znode with this path. The register keeps the writes of the
-  /// last two sessions that have lost one.
+  /// Records a write whose reply was lost. The server may still apply it to any znode that has this path and version. The
+  /// register keeps such writes for the last two sessions that had any.
   void note_lost_write(std::int64_t session_id, const std::string& path, std::int32_t version) {
     const std::lock_guard guard(mutex_);
     if (std::exchange(session_id_, session_id) != session_id) lost_before_ = std::exchange(lost_, {});

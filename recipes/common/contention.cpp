@@ -8,9 +8,9 @@
 namespace zkr::recipes {
 namespace {
 
-/// A pause takes at most this share of the call's timeout.
+/// One backoff pause takes at most the call's timeout divided by this number.
 constexpr int pauses_per_timeout = 8;
-/// An attempt that took longer has waited for something else, such as a connection.
+/// The longest time that counts for one attempt. A slower attempt has waited for something else, such as a connection.
 constexpr duration longest_attempt = std::chrono::milliseconds(200);
 
 }  // namespace

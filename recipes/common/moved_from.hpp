@@ -5,12 +5,12 @@ namespace zkr::recipes {
 /// The path in the errors of a recipe object that was moved from.
 inline constexpr const char* moved_from_path = "/moved-from";
 
-/// Returns the state of a recipe object. All moved-from objects share the state that `make` returns. It must use an
-/// empty client, so that their calls fail.
+/// Returns `own`, or a shared fallback state if the recipe object was moved from. `make` creates the fallback. It must use
+/// an empty client, so that all calls fail.
 template <typename Pointer, typename Make>
 [[nodiscard]] const Pointer& unless_moved_from(const Pointer& own, Make make) {
   if (own) return own;
-  static const auto* const empty = new Pointer(make());  // The destructors of global objects may use it.
+  static const auto* const empty = new Pointer(make());  // Global destructors may still use it.
   return *empty;
 }
 

@@ -28,7 +28,7 @@ void receipted_machine::attempt() {
 }
 
 void receipted_machine::on_committed(settled<committed> results) {
-  // A receipt cannot be reused while a delayed copy of this transaction may still write it.
+  // A receipt (marker znode) cannot be reused while a delayed copy of this transaction may still write to it.
   writing_ = !results && results.error().outcome() == outcome::unknown;
   if (writing_ && !results.is(errc::no_node)) {
     const bool is_still_ours = receipt_ && !results.is(errc::connection_loss);

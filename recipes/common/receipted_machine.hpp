@@ -40,7 +40,7 @@ class receipted_machine : public settled_machine {
 
  private:
   void begin() final;
-  void on_cancel() final {}  // Keep waiting: the reply tells the receipt's state.
+  void on_cancel() final {}  // Keeps waiting, because only the reply shows the receipt znode's state.
   void on_end() final;
   void on_committed(settled<committed> results);
 

@@ -6,7 +6,7 @@ namespace zkr::recipes {
 
 receipts::~receipts() {
   const auto now = client_.session();
-  // The session's end deletes them.
+  // The server deletes the receipts, which are ephemeral, with their session.
   if (now.state == session_state::lost || now.state == session_state::closed) return;
   for (const auto& one : idle_) {
     // Late copy: It finds nothing to delete, because the name is unique.

@@ -23,7 +23,7 @@ void update_loop::read_value() {
   read<node>([this](auto done) { steps().async_get(path(), std::move(done), {}, remaining()); }, on_read);
 }
 
-// The creation is not the caller's write, so it does not make the outcome of a failure unknown.
+// Creates the missing znode. This is not the caller's write, so a lost reply does not make the call's outcome unknown.
 void update_loop::create() {
   const auto& at = on_->settings();
   auto on_created = step<created>([this](const result<created>& made) {

@@ -15,7 +15,7 @@ class update_loop final : public zkr::detail::multi_step_operation<node> {
   struct hooks {
     /// Called before each attempt, when no earlier attempt can be applied. It returns how long to pause first.
     unique_function<duration()> prepare;
-    /// Passes the change to `resume`, on the strand. Destroying `resume` instead abandons the loop.
+    /// Computes the new data, and passes it to `resume` on the strand. Destroying `resume` without a call abandons the loop.
     unique_function<void(const node& seen, unique_function<void(versioned_node::next_data)> resume)> change;
   };
 

@@ -46,8 +46,8 @@ class update_queue {
   versioned_node& of_;
   const operations steps_;
   const std::size_t calls_per_attempt_;
-  std::list<std::weak_ptr<call>> calls_;     // Their timers own them, so that an executor can discard their handlers.
-  std::stop_source stop_{std::nostopstate};  // It has a state while a loop runs.
+  std::list<std::weak_ptr<call>> calls_;     // Each call's timer owns it, so that an executor can discard its handler.
+  std::stop_source stop_{std::nostopstate};  // Stops the running loop. It has no stop state between loops.
 };
 
 namespace {
@@ -244,7 +244,7 @@ void versioned_node::async_try_write(std::string data, const stat_t& seen, handl
 result<node> versioned_node::update(change how, update_kind kind, call_options wait) {
   if (auto refusal = why_refused()) return *std::move(refusal);
   if (!wait.timeout) wait.timeout = default_timeout;
-  // In the queue, a read would wait for the calls of other threads. It only has to follow asynchronous writes.
+  // A read bypasses the queue, where it would wait for other threads' calls, unless it has to follow an asynchronous write.
   if (!settings_.merges || (kind == update_kind::read && async_writes_ == 0))
     return update_here(how, kind, std::move(wait));
   return block_on<node>(client_, settings_.recipe,

@@ -23,15 +23,15 @@ struct versioned_node_settings {
   acl_list parent_acl = {};
   /// Set if the options are invalid. Every call then fails with this error.
   std::optional<error> refusal = std::nullopt;
-  /// Whether waiting updates share one write. Their functions then run on a thread of the library, and the results pair a
-  /// stat with data that was never stored. Neither may reach the application.
+  /// Whether waiting updates share one write. The update functions then run on a library thread, and a result may pair a stat with
+  /// data that was never stored. So use it only if the application supplies no such function and sees no such stat.
   bool merges = false;
 };
 
 enum class update_kind : std::uint8_t {
   read,           ///< The function changes nothing.
   at_most_once,   ///< The call fails if the outcome of its write stays unknown, as it does when the session ends.
-  at_least_once,  ///< The call writes again in that case. It needs versioned_node_settings::merges.
+  at_least_once,  ///< The call writes again after an unknown outcome. It needs versioned_node_settings::merges.
 };
 
 class update_queue;
@@ -75,7 +75,7 @@ class versioned_node : public std::enable_shared_from_this<versioned_node> {
   const std::unique_ptr<update_queue> updates_;
 };
 
-/// See unless_moved_from().
+/// Returns `own`. For an object that was moved from, it returns a versioned_node whose calls fail.
 [[nodiscard]] inline const std::shared_ptr<versioned_node>& node_of(const std::shared_ptr<versioned_node>& own) {
   return unless_moved_from(own, [] {
     return std::make_shared<versioned_node>(operations(), versioned_node_settings{"recipe", moved_from_path});

@@ -21,7 +21,7 @@ struct write_progress {
   stat_t written;  ///< The znode's stat after the write. It is set once the write is applied.
 };
 
-/// One conditional write that finds out whether it was applied. Its receipts are children of the node.
+/// Writes a znode at an expected version. After a lost reply, a marker child (receipt) shows whether the write was applied.
 class write_machine final : public receipted_machine {
  public:
   /// The write was applied: see write_progress::written.

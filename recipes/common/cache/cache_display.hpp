@@ -19,7 +19,7 @@ namespace zkr::recipes {
 class read_waves {
  public:
   using number = std::uint64_t;
-  /// The cache has all that the events up to this wave have reported, and so every change up to the zxid.
+  /// The cache has applied the events of all waves (groups of requests) up to `wave`, and so has every change up to `zxid`.
   struct progress {
     number wave = 0;
     std::int64_t zxid = 0;
@@ -38,7 +38,7 @@ class read_waves {
     previous_.reset();
     mark_.reset();
   }
-  /// @param seen The highest zxid that a reply has shown.
+  /// Counts a new request in wave `to`. `seen` is the highest zxid that any reply has shown.
   void add(number to, std::int64_t seen) noexcept {
     if (to > number_ && !mark_) mark_ = seen;
     ++of(to).requests;
@@ -47,10 +47,11 @@ class read_waves {
     is_closed_ = true;
     --of(in).requests;
   }
-  /// A retry can fall behind the next wave. That wave then has to read the znodes that the retry discovers.
+  /// Records that wave `in` has retried a request. The retry may be answered after the requests of the next wave, which then
+  /// has to read the znodes that the retry discovers.
   void retried(number in) noexcept { of(in).has_retries = true; }
 
-  /// Moves on if the current wave has ended, and returns what is complete then.
+  /// If all requests of the current wave have their replies, starts the next wave and returns how far the cache has caught up.
   [[nodiscard]] std::optional<progress> advance(std::int64_t seen) noexcept {
     if (current_.requests != 0) return std::nullopt;
     const bool idle = is_idle();
@@ -84,8 +85,8 @@ struct cache_view {
   tree_snapshot shown;
   /// The cache has caught up: `shown` includes every change that the server has reported so far.
   bool settled = false;
-  read_waves::number open_wave = 0;  ///< No event so far belongs to a later wave.
-  /// The progress that `shown` reflects. Unlike `as_of`, its zxid always comes from this session.
+  read_waves::number open_wave = 0;  ///< The newest wave (group of requests) that an event can have joined.
+  /// How far `shown` has caught up. Unlike `shown.as_of`, this zxid always comes from the current session.
   read_waves::progress reached;
 };
 
@@ -97,7 +98,7 @@ class cache_display {
  public:
   /// Emitted when the view has changed. The action's number is `as_of`.
   static constexpr int emit_changed = 1;
-  /// After this many replies, changes are published even if the current wave has not ended.
+  /// After this many replies, the cache publishes its changes even if related reads are still in flight.
   static constexpr std::size_t most_unshown_replies = 64;
 
   cache_display(std::shared_ptr<cache_view> view, std::string path) : view_(std::move(view)) {
@@ -132,7 +133,8 @@ class cache_display {
     }
     tell(before, newly_settled, out);
   }
-  /// The machine cannot follow the tree. The view keeps the last one, with this problem, until another is loaded completely.
+  /// Records that the machine cannot follow the tree. The view keeps its last tree, with the problem `why`, until a new tree
+  /// is loaded completely.
   void unload(error why, actions& out);
   /// Finishes the machine. The view keeps its last tree.
   void end(std::optional<error> why, actions& out);
@@ -146,7 +148,7 @@ class cache_display {
   std::size_t unshown_replies_ = 0;
   bool fresh_ = false;
   bool ever_fresh_ = false;
-  bool complete_ = false;  // `as_of` belongs to a view that left out no znode
+  bool complete_ = false;  // no znode was left out of the view when `as_of` was set
 };
 
 }  // namespace zkr::recipes

@@ -29,7 +29,7 @@ class cache_hub final : public driver::listener, public std::enable_shared_from_
   void when_fresh(handler<void> done) { await(waits_for::fresh, std::move(done)); }
   /// `done` runs on the thread that completes the wait, not on the user's executor.
   void wait_for(std::int64_t zxid, handler<void> done, call_options wait);
-  /// Like wait_for(), for everything that is committed. It also finds the changes that no event has reported.
+  /// Like wait_for(), but waits for all committed changes. It compares every znode, so it also finds changes without an event.
   void refresh(handler<void> done, call_options wait);
   /// Stops the cache without blocking.
   void stop() noexcept;
@@ -50,8 +50,8 @@ class cache_hub final : public driver::listener, public std::enable_shared_from_
  private:
   enum class waits_for {
     fresh,
-    settled,   ///< Used only on the client's inner strand.
-    compared,  ///< Likewise. It turns into `settled` when the machine begins a comparison.
+    settled,   ///< The wait ends when a wave of reads is complete. Used only on the client's inner strand.
+    compared,  ///< Becomes `settled` when the machine begins to compare the tree. Also only on the inner strand.
   };
   struct waiting {
     waits_for what;
@@ -83,7 +83,7 @@ class cache_hub final : public driver::listener, public std::enable_shared_from_
   const std::shared_ptr<cache_view> view_;  // on the client's inner strand
 };
 
-/// The state of a public cache. Background work shares the hub, so this object stops it.
+/// The state of a public cache object. Its destructor stops the hub, which background work would otherwise keep alive.
 struct cache_handle {
   explicit cache_handle(operations client, cache_settings settings, std::optional<error> invalid = std::nullopt)
       : hub(std::make_shared<cache_hub>(std::move(client), std::move(settings), std::move(invalid))) {}
@@ -94,7 +94,7 @@ struct cache_handle {
   const std::shared_ptr<cache_hub> hub;
 };
 
-/// See unless_moved_from().
+/// Returns the cache's hub. For a cache that was moved from, it returns a hub whose calls fail.
 [[nodiscard]] inline const std::shared_ptr<cache_hub>& hub_of(const std::unique_ptr<cache_handle>& own) {
   const auto empty = [] {
     return std::make_unique<cache_handle>(operations(), cache_settings{"cache", moved_from_path});

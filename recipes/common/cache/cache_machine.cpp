@@ -134,7 +134,7 @@ void cache_machine::compare_anew() {
   stage_ = stage::following;
   wanted_.clear();
   told_.clear();
-  asked_.clear();  // A late listing would start a second comparison of everything below it.
+  asked_.clear();  // The reply to an earlier listing would start a second comparison of that subtree.
   waves_.restart();
   cause_ = waves_.open();
   batches_ = root_lists_ = comparisons_ = 0;
@@ -145,7 +145,8 @@ void cache_machine::compare_anew() {
 
 void cache_machine::on_watching(const reply& answer, actions& out) {
   const auto* const why = answer.value ? nullptr : &answer.value.error();
-  // A server rejects the watch in several ways, and the driver also withdraws it if its events prove to be useless.
+  // The recursive watch is unavailable, so use one-shot watches. Servers reject the watch with various errors, and the
+  // driver also withdraws it if its events prove to be useless.
   if (why != nullptr && classify(*why) == trouble::refused) {
     watch_by_ = cache_watch::one_shots;
     watch_ = 0;
@@ -180,7 +181,8 @@ bool cache_machine::needs_member_watch() const {
          (known_.size() <= most_listed_members + 1 || !refused_.empty());
 }
 
-/// Sets that child watch before the cache counts as caught up, for example after the group was created.
+/// Sets the group's child watch if it is needed but missing, as after the group's creation. The cache counts as caught up
+/// only afterwards.
 void cache_machine::keep_member_watch() {
   if (stage_ != stage::following || !connected_ || root_lists_ != 0 || !needs_member_watch()) return;
   const auto& root = settings_.path;
@@ -204,7 +206,7 @@ void cache_machine::want(kind what, std::string path, reach how) {
     if (!is_new && queued->second <= cause_) return;
   }
   if (what == kind::list && is_root(path)) ++root_lists_;
-  // A recursive watch reports each new znode by itself.
+  // With a recursive watch, each new znode has its own event, so an ordinary listing adds no znodes.
   const bool may_add = what == kind::list ? watch_by_ != cache_watch::whole_tree || how == reach::everything
                                           : what == kind::read && known_.find(path) == nullptr;
   enqueue({.what = what, .path = std::move(path), .how = how, .may_add = may_add});
@@ -218,12 +220,14 @@ void cache_machine::enqueue(query next) {
   wanted_.push_back(std::move(next));
 }
 
-/// A deletion must not overtake the creation of the znode's replacement, so it queues behind the reads of new znodes.
+/// Queues a read that confirms a deletion. It follows the reads of new znodes, so that the cache never shows a deletion
+/// before the creation of the znode's replacement.
 void cache_machine::confirm_deletion(std::string path, int earlier) {
   enqueue({.path = std::move(path), .confirmations = earlier + 1});
 }
 
-/// The watch that the request relied on has fired meanwhile. The retry sets its own, or this could repeat forever.
+/// Queues a request again, because the watch that it relied on has fired meanwhile. The retry sets a watch itself. Otherwise
+/// the retries could go on forever.
 void cache_machine::retry(const query& asked) {
   waves_.retried(cause_);
   const auto queued = wanted_.size();
@@ -231,9 +235,8 @@ void cache_machine::retry(const query& asked) {
   if (wanted_.size() != queued) wanted_.back().watch = true;
 }
 
-/// The driver sends about four times as many reads of siblings as it knows sizes for, and then waits for the replies.
-/// This fills those waits with reads from other directories. `siblings` is the number of reads at the back of the
-/// queue.
+/// Interleaves the last `siblings` reads of the queue with reads from other directories. The driver sends only about four
+/// times as many reads of siblings as it knows sizes for, and then waits for the replies. The other reads fill those waits.
 void cache_machine::take_turns(std::size_t siblings) {
   for (std::size_t sent = 4; sent < siblings; sent *= 4) {
     wanted_[wanted_.size() - siblings + sent - 1].postpones = static_cast<std::uint32_t>(siblings - sent);
@@ -245,12 +248,12 @@ std::size_t cache_machine::window() const {
   const auto requests = settings_.max_in_flight;
   const auto expected = sizes_.expected();
   if (watch_by_ == cache_watch::one_shots) return std::clamp<std::size_t>(most_watched_bytes / expected, 1, requests);
-  // A single listing cannot tell whether the server takes batches, so its window has to suit separate requests too.
+  // A cache without watches does not know whether the server accepts batched reads, so its limit must suit single reads too.
   const std::size_t reads_per_request = watch_by_ == cache_watch::nothing ? 16 : 64;
   return std::max(requests, std::min(most_watched_bytes / expected, requests * std::min(requests, reads_per_request)));
 }
 
-/// The reads of one step share a request, so the machine waits until there is room for many.
+/// Sends the queued requests. Reads that are sent together share one request, so this waits until there is room for many.
 void cache_machine::pump(actions& out) {
   if (stage_ != stage::following) return;
   const auto most_reads = window();
@@ -275,7 +278,7 @@ void cache_machine::ask(query next, actions& out) {
   const bool needs_watch = watch_by_ == cache_watch::one_shots || (next.what == kind::list && needs_member_watch());
   next.watch = needs_watch && (next.watch || !watches_by(next.what).contains(next.path));
   switch (next.what) {
-    case kind::read:  // The samples are spread over each directory, so a missing znode counts like a small one.
+    case kind::read:  // The size estimate samples each directory evenly, so a missing znode counts as a small one.
       out.emplace_back(request{which, read_node{.path = next.path, .watch = next.watch, .is_small = true}});
       break;
     case kind::list: out.emplace_back(request{which, list_children{next.path, next.watch}}); break;
@@ -344,7 +347,8 @@ void cache_machine::on_failure(const query& asked, const error& why, actions& ou
       return display_.suspend();
     case trouble::refused: {
       if (why.code() == errc::no_auth) return on_refused(asked, why, out);
-      // Only an ACL may leave a znode out. The error of a whole batch has no path.
+      // Only `no_auth` leaves a single znode out. Other errors stop the cache. The path is added, because a batch's error
+      // has none.
       error problem(why.code(), settings_.recipe, asked.path, why.detail());
       if (reload_wait_ == 0 && watch_by_ != cache_watch::nothing)
         out.emplace_back(emit_action{.what = emit_report, .problem = problem});
@@ -376,7 +380,8 @@ void cache_machine::on_listed(const query& asked, const child_list& now, actions
   if (settings_.members && known_.find(asked.path) == nullptr) take(asked.path, {{}, now.stat});
   const auto* const here = known_.find(asked.path);
   if (here == nullptr) {
-    // The znode is gone or unreadable, unless this listing has overtaken the read that relies on it.
+    // The znode is not cached, because it is gone or unreadable, or its read is still in flight. In the last case, that read
+    // will not list the children itself, so the listing has to be repeated.
     const bool is_relied_on = asked.how == reach::everything && listed_with(asked.path) && !now.names.empty();
     if (is_relied_on && is_being_read(asked.path)) retry(asked);
     return;
@@ -412,7 +417,8 @@ void cache_machine::on_listed(const query& asked, const child_list& now, actions
   keep_children(asked.path, std::move(names));
 }
 
-/// Drops the other children, unless their replacements may be among the znodes that are still being read.
+/// Removes the cached children that are not in `sorted_names`. While new znodes are being read, the removal is postponed,
+/// because those znodes may replace the deleted ones.
 void cache_machine::keep_children(const std::string& path, std::vector<std::string> sorted_names) {
   const auto listed = static_cast<std::ptrdiff_t>(sorted_names.size());
   if (!additions_.empty()) {
@@ -449,8 +455,9 @@ void cache_machine::on_refused(const query& asked, const error& why, actions& ou
   if (!is_root(asked.path)) take(asked.path, {});
 }
 
-/// A confirmation waits for the additions of its own wave and earlier ones. It waits for later ones only for as many round
-/// trips as they need, so steady creations cannot hold it up. With one-shot watches, an addition is a listing and a read.
+/// Handles a read that has found no znode. The deletion is applied only after the pending reads of new znodes, which may
+/// replace it. Reads from later waves delay it only for the round trips that one addition needs, so steady creations cannot
+/// hold it up. With one-shot watches, an addition needs a listing and a read.
 void cache_machine::on_missing(const query& asked) {
   const int most_for_later_waves = watch_by_ == cache_watch::one_shots ? 3 : 1;
   const bool may_be_replaced =
@@ -463,7 +470,7 @@ void cache_machine::on_missing(const query& asked) {
 void cache_machine::on_gone(const std::string& path) {
   forget(path);
   if (!is_root(path) || watch_by_ != cache_watch::one_shots || of_nodes_.contains(path)) return;
-  // A second request would delay the wave, and with it the report of the deletion.
+  // Queue only one `exists` for the root, because a second one would delay the report of the deletion.
   const bool is_queued = std::ranges::any_of(
       wanted_, [&](const query& one) { return one.what == kind::exists && one.path == path && one.wave <= cause_; });
   if (!is_queued) want(kind::exists, path);
@@ -483,7 +490,7 @@ void cache_machine::on_watch(const watch_fired& fired) {
       // ClickHouse Keeper names the root of a recursive watch instead of the deleted znode, so the root needs the read too.
       if (known_.find(fired.path) == nullptr || (is_root(fired.path) && !of_tree)) {
         on_gone(fired.path);
-      } else if (of_node) {  // Otherwise its data watch fires too.
+      } else if (of_node) {  // After a child watch's event, wait for the event of the znode's data watch.
         confirm_deletion(fired.path);
       }
       break;
@@ -554,7 +561,7 @@ void cache_machine::forget(const std::string& path) {
 
 void cache_machine::show(actions& out) {
   const bool follows = stage_ == stage::following && connected_ && watch_stands_;
-  const auto first = refused_.begin();  // the root, if it is among them
+  const auto first = refused_.begin();  // The map is sorted, so an unreadable root comes first.
   display_.show(
       follows, waves_, first != refused_.end() ? &first->second : nullptr, [this] { return known_.share(); }, out);
   if (!follows || !waves_.is_idle()) return;
@@ -564,7 +571,7 @@ void cache_machine::show(actions& out) {
   out.emplace_back(finish{});
 }
 
-/// The machine forgets its own tree, whose deleted znodes would count against the next attempt.
+/// Stops a cache that exceeds `max_nodes`. It drops the tree, whose deleted znodes would count against the next attempt.
 void cache_machine::stop_too_large(actions& out) {
   forget(settings_.path);
   stop_until_reload(error(errc::too_large, settings_.recipe, settings_.path,
@@ -573,7 +580,8 @@ void cache_machine::stop_too_large(actions& out) {
                     out);
 }
 
-/// The last snapshot stays, with this problem. The machine keeps track of its watches, so that the attempts do not pile them up.
+/// Stops reading until the next attempt to load the tree. The last snapshot stays, with the problem `why`. The machine
+/// remembers its pending watches, so that repeated attempts do not set duplicates.
 void cache_machine::stop_until_reload(error why, actions& out) {
   stage_ = stage::failed;
   wanted_.clear();

@@ -42,7 +42,7 @@ struct cache_settings {
 class cache_machine final : public machine {
  public:
   static constexpr int emit_changed = cache_display::emit_changed;
-  /// The comparison that a `compare_all` has asked for has begun, in a wave that is not later than the open one.
+  /// Emitted when the comparison for a `compare_all` has begun. Its requests belong to cache_view::open_wave or an earlier wave.
   static constexpr int emit_comparing = 2;
   /// The message that asks the machine to compare every znode with the server.
   struct compare_all {};
@@ -50,8 +50,8 @@ class cache_machine final : public machine {
   /// The interval at which unreadable znodes are retried and, with a recursive watch, a sample of the others is
   /// checked. No event reports an ACL change, or a change to a znode while it was unreadable.
   static constexpr duration round = std::chrono::seconds(10);
-  static constexpr std::size_t most_looks = 32;   ///< A round,
-  static constexpr std::size_t least_rounds = 8;  ///< and so many for all nodes, at least.
+  static constexpr std::size_t most_looks = 32;   ///< The largest sample of znodes that one round checks.
+  static constexpr std::size_t least_rounds = 8;  ///< Checking all znodes takes about this many rounds, or more.
   /// A tree that was too large, or whose read has failed, is loaded again after one round. The wait doubles with each attempt, up to so many rounds.
   static constexpr std::size_t most_rounds_to_reload = 8;
   /// The size up to which a group always has a child watch; see needs_member_watch().
@@ -80,8 +80,8 @@ class cache_machine final : public machine {
     std::string path;
     reach how = reach::itself;
     bool watch = false;       ///< The request sets a one-shot watch, because none is pending on the znode.
-    bool ends_batch = false;  ///< It is the last request of its step.
-    bool may_add = false;     ///< It may bring a znode that the cache does not know yet.
+    bool ends_batch = false;  ///< This is the last of the requests that were sent together.
+    bool may_add = false;     ///< The reply may show a znode that the cache does not know yet.
     int confirmations = 0;    ///< How many reads, including this one, have followed a sign that the znode was deleted.
     std::uint32_t postpones =
         0;  ///< When this request is sent, this many of the following ones move to the back of the queue.
@@ -153,18 +153,18 @@ class cache_machine final : public machine {
 
   known_tree known_;
   std::deque<query> wanted_;
-  /// The znodes for which `wanted_` holds a read of that znode alone, with the wave of that read.
+  /// Maps the path of each queued read with reach::itself to the wave (group of requests) that the read belongs to.
   std::unordered_map<std::string, read_waves::number> told_;
   read_waves waves_;
   read_waves::number cause_ = 0;  ///< The wave of the event or reply that is being handled.
-  std::size_t batches_ = 0;       ///< In flight.
-  std::size_t root_lists_ = 0;    ///< Queued or in flight.
-  std::size_t comparisons_ = 0;   ///< Questions with reach::everything that are queued or in flight.
-  std::map<read_waves::number, std::size_t> additions_;  ///< Likewise those with `may_add`, by wave.
+  std::size_t batches_ = 0;       ///< The number of batches of requests in flight.
+  std::size_t root_lists_ = 0;    ///< The number of listings of the root that are queued or in flight.
+  std::size_t comparisons_ = 0;   ///< The number of requests with reach::everything that are queued or in flight.
+  std::map<read_waves::number, std::size_t> additions_;  ///< The number of unanswered `may_add` requests, by wave.
   bool wants_comparison_ = false;
-  bool doubts_watches_ = false;  ///< A comparison was asked for since the client last set all watches again.
+  bool doubts_watches_ = false;  ///< A `compare_all` has run since the client last restored its watches.
   bool skipped_round_ = false;
-  std::size_t reload_wait_ = 0;  ///< In rounds, before the latest attempt.
+  std::size_t reload_wait_ = 0;  ///< The length of the latest wait before a reload, in rounds.
   std::size_t rounds_to_reload_ = 0;
   std::unordered_map<tag, query> asked_;
   size_estimate sizes_;

@@ -22,6 +22,7 @@ std::size_t count(const cached_node& tree) {
   return all;
 }
 
+/// Appends the paths of the subtree `at` to `into`, in tree order, until `into` has `most` paths.
 /// @param behind The path, relative to `at`, after which to start. If it is nullptr, `at` itself comes first.
 void collect(const cached_node& at, const std::string& path, const std::string_view* behind, std::size_t most,
              std::vector<std::string>& into) {
@@ -38,7 +39,7 @@ void collect(const cached_node& at, const std::string& path, const std::string_v
   }
 }
 
-/// The deleter of an unreadable znode. It carries that fact through the snapshots, whose public types have no place for it.
+/// A deleter whose type marks a znode as unreadable. The public snapshot types have no field for that fact.
 struct unreadable_mark : std::default_delete<const node> {};
 
 }  // namespace
@@ -71,7 +72,7 @@ cached_node& known_tree::own(std::shared_ptr<const cached_node>& place) {
   return const_cast<cached_node&>(*place);  // Every node is created non-const in this file.
 }
 
-/// `path` must be a known znode.
+/// Returns the cached node at `path` for modification. The znode must be in the tree.
 cached_node& known_tree::edit(std::string_view path) {
   auto* at = &own(tree_.root);
   auto rest = path.substr(tree_.path == "/" ? 0 : tree_.path.size());

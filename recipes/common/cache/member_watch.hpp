@@ -11,30 +11,30 @@ namespace zkr::recipes {
 
 /// Returns the settings for a cache of a directory's children.
 [[nodiscard]] cache_settings members_in(std::string directory, cache_watch watch);
-/// Which children a list has.
+/// What the children of a directory stand for, which decides which of them a member_list includes.
 enum class children_are : std::uint8_t {
   members,  ///< Running processes, whose data may be hidden. Persistent children are left out.
   records   ///< Data, which may be persistent. Unreadable children are left out.
 };
-/// Converts a snapshot of such a cache to a list.
+/// Converts the snapshot of a members_in() cache to a list.
 [[nodiscard]] member_list members_of(const tree_snapshot& shown, children_are are = children_are::members);
-/// Like members_of(), for a view. Programs discard a list that has a problem, so an unreadable member counts as a
-/// problem only if no member is readable.
+/// Like members_of(), but an unreadable member counts as a problem only if no member is readable. Views use this form,
+/// because programs discard a list that has a problem.
 [[nodiscard]] member_list view_of(const tree_snapshot& shown, children_are are);
 
 /// Reads a directory's members once. `done` runs on the client's inner strand, or within this call.
 void read_members(const operations& client, const std::string& directory, children_are are, handler<member_list> done,
                   call_options wait);
-/// The blocking form.
+/// Like the overload above, but blocks until the members are read.
 [[nodiscard]] result<member_list> read_members(const operations& client, const std::string& directory, children_are are,
                                                call_options wait);
 
-/// For a call whose result has no place for the list's problem. Reports it as a background error.
+/// Reports the list's problem as a background error. Calls use it if their result has no field for that problem.
 void report_unreadable(const operations& client, const member_list& all);
-/// For a call that leaves unreadable members out. Fails if no member can be read, and otherwise calls report_unreadable().
+/// Fails if no member can be read, and otherwise calls report_unreadable(). Calls that omit unreadable members use it.
 [[nodiscard]] result<void> check_readable(const operations& client, const member_list& all);
 
-/// Returns the error for a list that has members, if none of them could be parsed. `what` names one of them.
+/// Returns an error if the list has members, but none could be parsed. `what` is the message's noun for one member.
 [[nodiscard]] std::optional<error> nothing_parsed(const member_list& all, std::size_t parsed, std::string_view recipe,
                                                   const std::string& directory, std::string_view what);
 

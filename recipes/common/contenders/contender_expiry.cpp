@@ -5,15 +5,15 @@
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
 
-// How a blocked contender deletes a reservation that has been idle for its limit. recipes/mutex/PROTOCOL.md has the table.
+// How a blocked contender deletes a reservation that has reached its idle limit. recipes/mutex/PROTOCOL.md has the table.
 //
-// The idle time before our znode was created is the difference of two of the servers' timestamps. From then on, we add
-// up the timers during which the reservation has not changed, so no wall clock matters to a contender that waits.
-// Safety depends on neither, because the server rejects the deletion if a step is running, or if one has started since our read.
+// The idle time before our znode was created is the difference of two server timestamps. After that, we add up the timers
+// during which the reservation has not changed, so a waiter needs no wall clock. Safety depends on neither measurement. The
+// server rejects the deletion if a step (a lock held under the reservation) is running, or has started since our read.
 namespace zkr::recipes {
 
 struct contender_machine::idle_reservation {
-  /// A waiter reads the reservation this often during one limit. A watch would wake every waiter at every step.
+  /// A waiter polls the reservation this many times per idle limit. A watch would wake every waiter at each use.
   static constexpr int reads_per_limit = 10;
 
   std::string path;
@@ -53,7 +53,8 @@ void contender_machine::read_reservation(const idle_reservation& one) {
 void contender_machine::judge_reservation(idle_reservation one, const node& found) {
   const auto& stat = found.stat;
   const auto used = std::max(stat.mzxid, stat.pzxid);
-  // The last step was killed at an unknown time. A try-lock cannot count from now on, so we record the time for it.
+  // If pzxid is newer, the reservation's last user was killed at an unknown time. We then write to the reservation, so that
+  // its mtime starts the idle time. A try-lock does not stay long enough to measure that time itself.
   bool needs_touch = stat.pzxid > stat.mzxid;
   if (std::exchange(one.used, used) != used) {
     const std::chrono::milliseconds before_us(used < one.joined ? own_->ctime - stat.mtime : 0);
@@ -83,7 +84,7 @@ void contender_machine::judge_reservation(idle_reservation one, const node& foun
              {}, lasting::session);
 }
 
-/// Called after a write, and after a read that has failed. A waiter learns of a deletion from its watch.
+/// Handles the result of a write to the reservation, or a failed read of it. A waiter learns of a deletion from its watch.
 void contender_machine::on_expiry_step(const idle_reservation& one, const error* problem) {
   const auto code = problem != nullptr ? problem->code() : errc::ok;
   const bool reads_again = code == errc::ok || code == errc::bad_version || code == errc::not_empty;

@@ -11,7 +11,8 @@
 namespace zkr::recipes {
 namespace {
 
-/// `block-0000000001` is not the name of a mutex's contender. kazoo puts its patterns directly after a UUID.
+/// Whether the pattern is more than the end of a longer word, as `lock-` is in `block-0000000001`. kazoo's patterns, which
+/// start with `_`, follow a UUID directly.
 bool has_whole_pattern(std::string_view name, std::string_view pattern) {
   const auto at = name.rfind(pattern);
   if (at == 0 || pattern.starts_with('_') || !zkr::detail::own_pattern_in(name, pattern).empty()) return true;

@@ -8,7 +8,7 @@
 
 namespace zkr::recipes {
 
-/// A contender of a kind that is known, but that the recipe's patterns do not name. Its client may not wait for ours.
+/// A contender whose name has a known pattern that is not among the recipe's patterns. Its client may not wait for ours.
 struct foreign_contender : contender {
   std::string_view pattern;
 };
@@ -18,7 +18,7 @@ struct contender_listing {
   std::vector<contender> ordered;          ///< All contenders, oldest first. The foreign ones are among them.
   std::vector<foreign_contender> foreign;  ///< In no particular order.
   std::vector<contender> unknown;          ///< The other children whose names end in a sequence number.
-  std::vector<std::string> pause = {};     ///< The flag and the record of a pause. Only sort_election() finds them.
+  std::vector<std::string> pause = {};     ///< The znodes of an election's pause. Only sort_election() fills this.
   bool has_leases = false;                 ///< A child has the name of the directory of a semaphore's leases.
 };
 
@@ -26,7 +26,7 @@ struct contender_listing {
 /// @param is_reader  Whether to leave out foreign readers, which do not block a reader.
 [[nodiscard]] contender_listing sort_queue(const std::vector<std::string>& names,
                                            const std::vector<std::string>& patterns, bool is_reader = false);
-/// Like sort_queue(), but the flag of a pause is no contender. A lock on the same path waits for it.
+/// Like sort_queue(), but does not count the flag znode of a pause as a contender. A lock on the same path does count it.
 [[nodiscard]] contender_listing sort_election(const std::vector<std::string>& names,
                                               const std::vector<std::string>& patterns);
 

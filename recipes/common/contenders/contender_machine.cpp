@@ -77,13 +77,14 @@ void contender_machine::on_created(settled<created> made) {
   go_on(contender_state::listing);  // begin() has sent the listing.
 }
 
-/// Sharing can cost a round trip, so it pays only if this client alone has enough contenders for a long queue.
+/// Whether this client's contenders share their listings of the queue. Sharing can cost a round trip, so it pays only if
+/// this client alone has enough contenders for a long queue.
 bool contender_machine::shares_listings() const noexcept {
   return local_ != nullptr && local_->count > settings_.marks_from.value_or(long_queue);
 }
 
-/// The server assigns sequence numbers without gaps. If this client has got the three before ours, we know the
-/// contenders ahead of us without a listing. Some of them may have left, which the watch will show.
+/// Finds our position without a listing if this client has the three sequence numbers before ours. The server assigns
+/// numbers without gaps, so those are the contenders ahead of us. The watch will show if they have left.
 void contender_machine::find_position_locally() {
   ZKRECIPES_EXPECT(own_ && local_ != nullptr);
   const auto name = node_name(own_->path);
@@ -108,7 +109,7 @@ void contender_machine::list() {
   request_listing(listing_for::position);
 }
 
-/// In the other states before our turn, a listing is already in flight or will follow.
+/// Lists the queue if we are waiting. In the other states before our turn, a listing is already in flight or will follow.
 void contender_machine::list_if_waiting() {
   if (is_waiting() || is_in(contender_state::reading_mark)) list();
 }
@@ -137,8 +138,8 @@ void contender_machine::request_listing(listing_for use, const shared_listing* o
       (this->*deliver)(shared->reply.emplace(sorted(children)));
     });
   }
-  // Replies and watch events arrive in order. The listing in flight therefore reflects all that we have seen so far,
-  // and it has arrived when the reply to this small request does.
+  // We wait for the shared listing by sending a small request after it. Replies and watch events arrive in order, so the
+  // listing reflects all that we have seen so far, and it arrives before the reply to this request.
   send(check_exists{own_->path}, [this, use, deliver, shared, seen = local_->interruptions](settled<reply_value> own) {
     if (own.is(errc::no_node) && use == listing_for::position) return rejoin();
     // The listing is of no use if its sender has stopped waiting for it, or if the client has reconnected since.
@@ -178,7 +179,8 @@ void contender_machine::on_listed(const result<contender_listing>& all) {
   find_position(queue);
 }
 
-/// Only earlier znodes count. That also leaves out most names that merely end in digits, such as a timestamp.
+/// Reports the children that are not contenders of this recipe, if their sequence numbers are below ours. That condition
+/// also leaves out most names that merely end in digits, such as a timestamp.
 void contender_machine::note_other_children(const contender_listing& all) {
   const auto own = parse_sequence(node_name(own_->path), settings_.patterns.front());
   if (!own) return;
@@ -192,7 +194,7 @@ void contender_machine::note_other_children(const contender_listing& all) {
   }
   for (const auto& one : all.unknown) {
     if (one.sequence >= *own) continue;
-    // UUIDs, sessions and sequence numbers differ among the znodes of one kind.
+    // Remove the hex digits of UUIDs, sessions and sequence numbers, so that each kind of znode is reported only once.
     auto kind = one.name;
     std::erase_if(kind, [](char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'); });
     if (!is_news("unknown " + kind)) continue;
@@ -236,8 +238,8 @@ void contender_machine::find_position(const std::vector<contender>& queue) {
   follow_reservation(queue.front().name);
 }
 
-/// Apache's counter stays at its largest value. A create gets that number, or a negative one while it overlaps with
-/// another create, so these numbers repeat and give no order.
+/// Apache ZooKeeper's sequence counter stops at its largest value. A create then gets that number, or a negative number if
+/// it overlaps with another create. These numbers repeat, so they give no order.
 bool contender_machine::is_exhausted(std::int32_t sequence) noexcept {
   return sequence < 0 || sequence == std::numeric_limits<std::int32_t>::max();
 }
@@ -268,8 +270,8 @@ bool contender_machine::is_blocked_by(const contender& other) const {
 
 // ---- taking the turn ------------------------------------------------------------------------------------------------
 
-/// The fencing token is the czxid, because sequence numbers restart when the parent is recreated. The driver passes the
-/// grant to the caller when the lease keeper gives it. From then on, each of its heartbeats checks our znode.
+/// Requests the grant (the lock or leadership). The caller receives it once the lease is valid, and each lease renewal then
+/// checks our znode. The fencing token is the czxid, because sequence numbers restart when the parent is recreated.
 void contender_machine::on_turn() {
   ZKRECIPES_EXPECT(own_.has_value());
   ask_for_grant({.path = own_->path, .fencing_token = own_->czxid, .check_path = own_->path});
@@ -284,15 +286,15 @@ void contender_machine::on_reconnected() {
   if (has_turn()) return check_turn();
   if (is_in(contender_state::reading_mark) || is_in(contender_state::paused)) return list();
   if (!is_waiting() || !own_) return;  // A listing is still to come.
-  // The next in line would take its turn without another listing. Other waiters check their position before that.
+  // The first waiter lists the queue now, because it will take its turn without another listing. Other waiters list it later.
   if (is_next_in_line()) return list();
   ask_lasting(check_exists{own_->path}, [this](settled<stat_t> own) {
     if (own.is(errc::no_node)) list_if_waiting();
   });
 }
 
-/// This compares only sequence numbers, because the lease renewals notice if our own znode is missing, and because a
-/// downgrade changes its name.
+/// Gives up the turn if an earlier contender blocks us again after a reconnect. It compares only sequence numbers, because a
+/// downgrade changes our znode's name. The lease renewals notice if our own znode is missing.
 void contender_machine::on_rechecked(const result<contender_listing>& all) {
   if (!all || !own_ || !has_turn()) return;
   const auto own = sort_contenders({std::string(node_name(own_->path))}, settings_.patterns).ordered;
@@ -320,9 +322,9 @@ void contender_machine::on_cancel() {
   leave();
 }
 
-/// The lease of a given grant has run out, our znode has failed its check, or an earlier contender is back. A grant
-/// that still waits for its lease does not run out. The session may well be alive, so we must delete the znode, or it
-/// would block the queue. is_over() is true if the caller has had the grant, or an error is recorded.
+/// Called if the holder's lease has run out, our znode has failed its check, or an earlier contender has reappeared. (A
+/// grant that is not delivered yet has no lease to run out.) The session may be alive, so we must delete the znode, or it
+/// would block the queue. We rejoin unless the caller has already received the grant, or an error is recorded.
 void contender_machine::on_grant_ended() {
   if (is_over()) return leave();
   rejoin();

@@ -37,7 +37,8 @@ namespace zkr::recipes {
 /// Whether a blocked contender waits for its turn, or gives up as a try-lock does.
 enum class wait_mode : std::uint8_t { wait, try_once };
 
-/// The usual contender_settings::marks_from. Listing a shorter queue costs no more than reading and writing the mark.
+/// The usual contender_settings::marks_from. Listing a shorter queue costs no more than using the parent's data to announce
+/// a release.
 inline constexpr std::uint8_t long_queue = 32;
 
 /// Describes a queue, and the contender that joins it.
@@ -54,24 +55,24 @@ struct contender_settings {
   /// and the others are those of contenders that share the queue. sort_queue() also finds contenders of
   /// the other known kinds.
   std::vector<std::string> patterns;
-  /// Those of `patterns` whose contenders do not block this one. A reader is not blocked by other readers.
+  /// The subset of `patterns` whose contenders do not block this contender. A reader is not blocked by other readers.
   std::vector<std::string> non_blocking = {};
-  /// Whether listings leave out the flag of a pause, which the contender then has to obey itself.
+  /// If true, listings omit the flag znode of a paused election, so the contender has to check for a pause itself.
   bool is_election = false;
   /// Whether other contenders may delete this one's znode while it waits. It then watches that znode from the start.
   bool may_be_overtaken = false;
-  /// Whether to watch the predecessor, and to list the queue whenever it goes. A candidate needs that while it waits for a
-  /// chance to overtake.
+  /// Whether the contender watches the znode directly before its own, and lists the queue when that znode is deleted. A
+  /// candidate needs this while it waits for a chance to overtake.
   bool list_when_woken = false;
-  /// In a queue of more than this many contenders, holders leave release marks (contender_waiting.cpp). If it is unset,
-  /// this contender neither reads nor writes them.
+  /// In a queue of more than this many contenders, a holder writes its name into the parent's data when it releases (a
+  /// release mark, see contender_waiting.cpp). If unset, this contender neither reads nor writes such marks.
   std::optional<std::uint8_t> marks_from = std::nullopt;
   wait_mode if_blocked = wait_mode::wait;
   /// Whether the first of `patterns` is an `own_lock_pattern`. The recipe's pattern is then the second.
   bool has_own_pattern = false;
   /// Whether the recipe's own path is created as a container instead of a persistent znode.
   bool temporary_path = false;
-  /// A client with up to this many contenders in the queue lets each of them see a listing when it joins.
+  /// If the client has at most this many contenders in the queue, each contender reads a listing when it joins.
   std::uint32_t lists_up_to = 0;
   /// Whether the contender creates `path` and its ancestors if they are missing.
   bool creates_parents = true;
@@ -101,7 +102,7 @@ class contender_machine : public settled_machine {
 
   /// How often a contender polls a znode whose watch may never fire.
   static constexpr duration look_again_after = std::chrono::seconds(1);
-  /// How long a contender is next in line before it watches its own znode too. A busy queue thus saves that request.
+  /// How long the first waiter waits before it also watches its own znode. In a busy queue, the delay saves that request.
   static constexpr duration watch_own_after = std::chrono::milliseconds(200);
 
   /// @param named  The path for error messages. If it is empty, the parent's path is used.
@@ -123,7 +124,8 @@ class contender_machine : public settled_machine {
 
   /// Returns a new UUID for our name.
   [[nodiscard]] virtual std::string own_uuid() const { return uuid(); }
-  /// Returns a UUID for which announces_itself() holds, if the ACL certainly lets us write to our znode.
+  /// Returns a UUID that tells other contenders that we write to our znode before a downgrade (see announces_itself()). It
+  /// returns a plain UUID unless the ACL certainly allows that write.
   [[nodiscard]] std::string announcing_uuid() const;
   /// The part of our name after the UUID. It ends with the recipe's pattern.
   [[nodiscard]] virtual std::string name_suffix() const {
@@ -170,7 +172,7 @@ class contender_machine : public settled_machine {
   void leave_with(error why);
   /// Ends a try-lock that is blocked.
   void decline();
-  /// Whether a grant has been requested or given, and has not ended.
+  /// Whether this contender holds the lock or leadership, or only waits for the lease before it does.
   [[nodiscard]] bool has_turn() const noexcept { return holds_grant() || is_in(contender_state::granting); }
   void lose_turn();
   [[nodiscard]] bool is_in(std::string_view state) const noexcept { return state_name() == state; }
@@ -183,21 +185,21 @@ class contender_machine : public settled_machine {
   /// Returns this client's contenders in the queue if they share their listings, and otherwise null.
   [[nodiscard]] local_contenders* sharers() const noexcept { return shares_listings() ? local_ : nullptr; }
 
-  // contender_rivals.cpp
+  // These members are defined in contender_rivals.cpp.
   enum class rival_kind : std::uint8_t { lock, semaphore };
   struct rival_search {
     std::string directory;
     rival_kind kind;
     std::function<void()> then;
   };
-  /// Returns the children that have the names of such contenders, oldest first.
+  /// Returns the names that belong to contenders of that `kind`, oldest first.
   [[nodiscard]] static std::vector<contender> rivals_among(const std::vector<std::string>& names, rival_kind kind);
-  /// Fails if the directory has a live contender of that kind. Otherwise it sets `has_no_rival_`, and calls `then`.
+  /// Fails if `search.directory` has a live contender of `search.kind`. Otherwise it sets `has_no_rival_`, and continues.
   void look_for_rivals(const rival_search& search);
-  bool has_no_rival_ = false;  // We have found none since we created our znode.
+  bool has_no_rival_ = false;  // Since our create, we have found no other kind of recipe on this path.
 
   std::optional<own_node> own_;  // Our znode, from the reply to its create until we begin to delete it.
-  bool needs_listing_ = false;   // Only a listing may give us the turn, and neither a watch event nor a release mark.
+  bool needs_listing_ = false;   // If true, we must list the queue before we take our turn.
 
  private:
   /// A listing either finds the position of a waiter, or confirms that of a holder after a reconnect.
@@ -217,7 +219,7 @@ class contender_machine : public settled_machine {
   void on_rechecked(const result<contender_listing>& all);
   [[nodiscard]] bool is_blocked_by(const contender& other) const;
 
-  // contender_waiting.cpp
+  // These functions are defined in contender_waiting.cpp.
   [[nodiscard]] bool watches_second() const noexcept { return ahead_.has_second() && !settings_.list_when_woken; }
   void wait_for(std::span<const std::string_view> ahead, bool predecessor_is_first);
   [[nodiscard]] read_operation watch_on(std::string_view name) const;
@@ -233,13 +235,13 @@ class contender_machine : public settled_machine {
   void on_mark(settled<node> parent);
   void release_with_mark();
 
-  // contender_rivals.cpp
+  // These functions are defined in contender_rivals.cpp.
   void look_for_permits();
   void judge_rivals(const rival_search& search, std::vector<contender> suspects);
 
-  // contender_expiry.cpp
+  // These members are defined in contender_expiry.cpp.
   struct idle_reservation;
-  /// Starts to follow the first contender, and returns true, if it is a reservation with an idle limit that is new to us.
+  /// Starts polling the first contender if it is a reservation with an idle limit that we do not poll yet. Returns true if so.
   bool follow_reservation(std::string_view first);
   [[nodiscard]] bool follows(const idle_reservation& one) const;
   void read_reservation(const idle_reservation& one);
@@ -255,10 +257,10 @@ class contender_machine : public settled_machine {
   bool predecessor_is_first_ = false;  // No contender of any kind is before our predecessor.
   bool has_read_ahead_ = false;        // move_up() has sent a read that sets a watch on the predecessor.
   own_watch own_watch_ = own_watch::none;
-  bool use_exists_ = false;                  // Other contenders may not be readable.
+  bool use_exists_ = false;                  // A read has failed with `no_auth`, so we set watches with `exists`.
   bool uses_marks_ = false;                  // The queue was long enough for release marks when we last saw it.
   bool skips_first_listing_ = false;         // find_position_locally() follows the create instead of a listing.
-  std::int32_t mark_version_ = any_version;  // The parent's version, if our release is to write a mark over it.
+  std::int32_t mark_version_ = any_version;  // The parent's version at which our release writes its data, if any.
 };
 
 }  // namespace zkr::recipes

@@ -96,7 +96,8 @@ bool is_handoff_request(std::string_view name) {
 
 namespace {
 
-/// If the last step was killed, no timestamp shows when it ended. Only a waiter can then find out that the limit has passed.
+/// Whether a reservation has been idle for its limit. If its last user was killed, no timestamp shows when the idle time
+/// began. This function then returns false, and only a waiter can measure that time.
 bool has_expired(const reservation_name& name, const stat_t& stat, const znode_facts& facts) {
   if (!name.idle_limit || stat.mzxid == 0 || stat.num_children != 0 || stat.pzxid > stat.mzxid) return false;
   return std::chrono::milliseconds(facts.now_ms() - stat.mtime) >= *name.idle_limit;
@@ -113,8 +114,8 @@ std::optional<znode_use> reservation_use(const use_query& asked, const reservati
                                      found->data.empty() ? "ID" : zkr::detail::shell_word(found->data))};
 }
 
-/// A sequential znode with an unknown name may be anything, such as the member of a group, unless a lock uses its directory.
-/// A command takes that lock with the contenders that match one of its own patterns.
+/// Returns the use of a sequential znode with an unknown name. Such a znode may be anything, such as a group's member, so it
+/// counts only if a lock uses its directory. A command that takes that lock handles only contenders with its own patterns.
 std::optional<znode_use> stranger_use(const use_query& asked) {
   using namespace contender_names;
   const std::string lock(parent_path(asked.path));

@@ -11,12 +11,12 @@
 // Recognizes the contenders for locks, permits and leaderships by their paths.
 namespace zkr::recipes::contender_names {
 
-/// Whether the name ends like a contender's. Such a znode is protected from deletion, but causes no finding and no metric
-/// unless is_in_a_queue() also holds.
+/// Whether the name ends like a contender's. Such a znode is protected from deletion, but the tool's checks and metrics
+/// ignore it unless is_in_a_queue() also holds.
 [[nodiscard]] bool may_be_contender(std::string_view path);
 /// Whether the whole name has the form that zkrecipes, Curator, kazoo or the Go client gives to a contender.
 [[nodiscard]] bool is_in_a_queue(std::string_view path);
-/// Returns the sequence number of a name of that form, and nothing for similar names, such as "clock-0000000001".
+/// Returns the sequence number if is_in_a_queue() accepts the name, and nothing for a name such as "clock-0000000001".
 [[nodiscard]] std::optional<std::int32_t> contender_number(std::string_view name);
 [[nodiscard]] bool has_pattern(std::string_view path, std::string_view pattern);
 [[nodiscard]] bool is_reader(std::string_view path);
@@ -25,7 +25,7 @@ namespace zkr::recipes::contender_names {
 [[nodiscard]] bool belongs_to_kazoo(std::string_view path);
 /// The `own_lock_pattern` of a contender, or an empty string.
 [[nodiscard]] std::string_view own_pattern_of(std::string_view path);
-/// Returns `patterns`, followed by the other own patterns that occur in `names`.
+/// Returns `patterns`, followed by each further `own_lock_pattern` that occurs in `names`.
 [[nodiscard]] std::vector<std::string> with_own_patterns(std::vector<std::string> patterns,
                                                          const std::vector<std::string>& names);
 /// For a sequential znode that is no known contender, returns the pattern that would match it and others of its kind. The pattern is

@@ -20,7 +20,7 @@ void contender_machine::look_for_permits() {
   look_for_rivals({join_path(settings_.path, lease_directory), rival_kind::semaphore, [this] { list(); }});
 }
 
-/// A directory that this client may not list belongs to another user's znodes, so it is no reason to fail.
+/// Finds no conflict in a directory that this client may not list, because such a directory belongs to another user.
 void contender_machine::look_for_rivals(const rival_search& search) {
   ask(list_children{search.directory}, [this, search](settled<child_list> children) {
     if (!children && !children.is(errc::no_node) && !children.is(errc::no_auth)) return leave_with(children.error());

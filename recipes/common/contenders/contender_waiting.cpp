@@ -27,15 +27,16 @@ namespace zkr::recipes {
 void contender_machine::wait_for(std::span<const std::string_view> ahead, bool predecessor_is_first) {
   const auto before = std::exchange(ahead_, contenders_ahead(ahead));
   predecessor_is_first_ = predecessor_is_first;
-  // The next in line has its lease renewed in advance, so that its grant need not wait for one.
+  // The first waiter has its lease renewed in advance, so that it can take its turn without waiting for a renewal.
   keep_warm(predecessor_is_first_);
   if (settings_.may_be_overtaken && own_watch_ == own_watch::none) watch_own_znode();
-  // move_up() has guessed which znode we would watch next. If it was right, the reply to its read comes next.
+  // move_up() may already have sent a read for the znode that we now watch. In that case, we only wait for its reply.
   if (std::exchange(has_read_ahead_, false) && before.predecessor() == watched()) return go_on(contender_state::arming);
   set_watch();
 }
 
-/// `exists` needs no permission, but it leaves a useless watch on a missing znode, so it is not the first choice.
+/// Returns the read that sets a watch on a contender. It prefers getData, because `exists` leaves a useless watch on a
+/// missing znode. `exists` is the fallback, because it needs no permission on older servers.
 read_operation contender_machine::watch_on(std::string_view name) const {
   auto path = join_path(settings_.path, name);
   if (use_exists_) return check_exists{std::move(path), true};
@@ -50,7 +51,7 @@ void contender_machine::set_watch() {
 
 void contender_machine::on_watch_set(settled<reply_value> found) {
   has_read_ahead_ = false;
-  if (!is_waiting()) return;  // The read ahead has overtaken the check of our position. wait_for() will read again.
+  if (!is_waiting()) return;  // Our position is not known yet, so wait_for() will send this read again.
   if (found.is(errc::no_node)) return move_up(false);  // The znode vanished before the watch was set.
   if (found.is(errc::no_auth) && !std::exchange(use_exists_, true)) return set_watch();
   if (!found && !found.is(errc::no_auth)) return leave_with(found.error());  // Since 3.8.4, exists needs READ too.
@@ -68,9 +69,9 @@ void contender_machine::on_watch_fired(watch_event_type change) {
   on_watched_written();
 }
 
-/// The next in line lists the queue only after a reconnect, so only this watch tells it that its own znode has been
-/// deleted. Events arrive in order, so it hears of that before any later release. If both happen before the watch is
-/// set, a lock's contender gets the grant without a znode, and loses it at the first heartbeat.
+/// Watches our own znode. The first waiter lists the queue only after a reconnect, so only this watch tells it that its
+/// znode was deleted. Events arrive in order, so it learns of the deletion before any later release. If both happen before
+/// the watch is set, a lock's contender gets the lock without a znode, and loses it at the first lease renewal.
 void contender_machine::watch_own_znode() {
   const bool is_needed = own_ && (settings_.may_be_overtaken || (is_waiting() && is_next_in_line()));
   own_watch_ = is_needed ? own_watch::asked : own_watch::none;
@@ -107,7 +108,8 @@ void contender_machine::take_turn_or_list() {
 bool contender_machine::is_gone_for_good(std::string_view name, bool saw_removal) const {
   const auto is = [name](std::string_view pattern) { return parse_sequence(name, pattern).has_value(); };
   if (!is(writer_pattern)) return is(mutex_pattern) || is(latch_pattern) || is(reader_pattern);
-  // A reader would not wait for the replacement. A writer that announces itself writes to its znode before a downgrade.
+  // A reader is not blocked by the read znode that replaces a writer's. A writer for which announces_itself() holds writes
+  // to its znode before a downgrade, so a deletion without a write is a release.
   const bool is_reader = std::count(settings_.non_blocking.begin(), settings_.non_blocking.end(), reader_pattern) != 0;
   return is_reader || (saw_removal && announces_itself(name));
 }
@@ -121,14 +123,14 @@ bool contender_machine::is_next_in_line(bool saw_removal) const {
 void contender_machine::move_up(bool saw_removal) {
   if (is_next_in_line(saw_removal)) return take_turn_or_list();
   if (!watches_second()) return list();
-  // `saw_removal` does not count here. A watch that was restored after a reconnect reports a deletion even if a write
-  // came before it, and only the next in line lists the queue at a reconnect.
+  // We pass false instead of `saw_removal`, because a watch that was restored after a reconnect can hide a write before the
+  // deletion. Only the first waiter makes up for that, by listing the queue at a reconnect.
   if (uses_marks_ && is_gone_for_good(watched(), false)) {
     read_mark();
   } else {
     list();
   }
-  // We are probably next in line now, so we *read ahead*: we set the watch on the predecessor in the same round trip.
+  // We are probably the first waiter now, so we set the watch on the predecessor in the same round trip.
   ask_behind(watch_on(ahead_.predecessor()), &contender_machine::on_watch_set, &contender_machine::on_watch_fired);
   has_read_ahead_ = true;
   keep_warm(true);
@@ -143,20 +145,21 @@ void contender_machine::move_up(bool saw_removal) {
 void contender_machine::read_mark() {
   ZKRECIPES_EXPECT(own_.has_value());
   enter(contender_state::reading_mark);
-  // Unlike a listing, the mark does not show that our znode still exists. list() also forgets the second read.
+  // Check that our znode still exists, which the parent's data does not show. list() discards the reply to the second read.
   ask(read_node{own_->path}, [this](settled<node> own) {
     if (!own) list();
   });
   ask_behind(read_node{settings_.path}, &contender_machine::on_mark);
 }
 
-/// Only a holder writes a mark, so the znode that it names and all earlier ones are gone. Our second is gone too.
+/// Handles the parent's data, which may name the last holder that has released (a release mark). That holder's znode and all
+/// earlier ones are gone. So is the znode that we watched, two positions ahead of us.
 void contender_machine::on_mark(settled<node> parent) {
   const bool is_mark = parent && parent->data.starts_with(release_mark);
   const auto distance = is_mark ? ahead_.distance_to(std::string_view(parent->data).substr(release_mark.size())) : 0;
-  // `distance` says how many places ahead of us the marked contender was. We read the parent's version before our
-  // predecessor releases, so only every second holder can write at the version that it has read. We write one if our
-  // second has written the last mark, or if we must start the series. We never overwrite the application's own data.
+  // `distance` is how many positions ahead of us the named holder was. We read the parent's version before our predecessor
+  // releases, so only every second holder can write at the version that it has read. We will write a mark if the holder two
+  // positions ahead wrote the last one, or if no known contender did. We never overwrite the application's own data.
   const bool is_due = distance == 0 || distance == 2;
   mark_version_ = is_due && (is_mark || (parent && parent->data.empty())) ? parent->stat.version : any_version;
   if (distance == 0) return list();               // There is no mark, or it names no contender that we know.
@@ -164,7 +167,7 @@ void contender_machine::on_mark(settled<node> parent) {
   wait_for(std::array{ahead_.predecessor()}, true);
 }
 
-/// If the transaction fails, give_back() deletes the znode without a mark.
+/// Deletes our znode and writes its name into the parent's data. If that transaction fails, give_back() only deletes the znode.
 void contender_machine::release_with_mark() {
   if (!was_granted() || !own_ || mark_version_ == any_version) return;
   give_back(own_->path, {settings_.path, std::string(release_mark).append(node_name(own_->path)), mark_version_});

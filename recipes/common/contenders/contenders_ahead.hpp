@@ -40,8 +40,8 @@ class contenders_ahead {
   [[nodiscard]] std::string_view text() const { return names_ ? names_.get() : ""; }
   [[nodiscard]] static std::size_t hash_of(std::string_view name) { return std::hash<std::string_view>()(name) | 1U; }
 
-  std::unique_ptr<characters> names_;  // The first two, separated by a slash.
-  std::size_t third_ = 0;              // A hash, because this name is only ever compared. It is 0 if there is no third.
+  std::unique_ptr<characters> names_;  // The two nearest names, separated by a slash.
+  std::size_t third_ = 0;              // The third name's hash, or 0 if there is none. The name is only compared.
 };
 
 }  // namespace zkr::recipes

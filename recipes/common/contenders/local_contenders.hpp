@@ -45,12 +45,12 @@ using shared_leases = std::optional<result<reply_value>>;
 /// The state that the contenders of one client in one queue share.
 struct local_contenders {
   std::size_t count = 0;
-  std::weak_ptr<shared_listing> listing;  ///< The one that was sent last.
-  std::weak_ptr<shared_leases> leases;    ///< The one that was sent last.
+  std::weak_ptr<shared_listing> listing;  ///< The latest listing of the queue.
+  std::weak_ptr<shared_leases> leases;    ///< The latest listing of a semaphore's lease znodes.
   std::vector<contender> newest;    ///< The latest znodes of the client, newest first, if their numbers have no gap.
   std::uint64_t interruptions = 0;  ///< Changes at each reconnect, and at the end of a session.
 
-  /// Servers that were restored from a backup may assign the same sequence numbers again.
+  /// Forgets the client's latest znodes, because servers that were restored from a backup may reuse their sequence numbers.
   void interrupt() {
     newest.clear();
     ++interruptions;

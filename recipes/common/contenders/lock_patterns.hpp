@@ -23,11 +23,11 @@ inline constexpr std::array all_patterns{mutex_pattern,  latch_pattern,      lea
 /// The directory of a semaphore in which its contenders have the `lease_pattern`.
 inline constexpr std::string_view lease_directory = "leases";
 
-/// The parent's data after a release in a long queue, followed by the name of the released znode.
+/// After a release in a long queue, the parent's data is this prefix and the name of the released znode.
 inline constexpr std::string_view release_mark = "zkrecipes-released ";
 
-/// The fourth group of the UUID of a writer that writes to its znode before it downgrades. In a random UUID, that
-/// group starts with 8, 9, a or b.
+/// A writer has this fourth group in its UUID if it writes to its znode before a downgrade. A random UUID never matches,
+/// because its fourth group starts with 8, 9, a or b.
 inline constexpr std::string_view announcing_group = "-e0d6-";
 inline constexpr std::size_t announcing_group_at = zkr::detail::uuid_layout::flags.at - 1;  // at the hyphen
 

@@ -28,7 +28,7 @@ result<held_lock> acquire(const operations& client, contender_settings at, call_
 }
 
 void async_acquire(const operations& client, contender_settings at, handler<held_lock> done, call_options wait) {
-  // The machine ends with its client, as a request does. on_handlers() would add 200 bytes to each waiting contender.
+  // This avoids on_handlers(), which would add 200 bytes per waiter. It is not needed, because the machine ends with its client.
   auto deliver = [client = client, done = std::move(done)](result<held_lock> outcome) mutable {
     run_handler(client, [done = std::move(done), outcome = std::move(outcome)]() mutable { done(std::move(outcome)); });
   };

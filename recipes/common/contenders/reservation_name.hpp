@@ -8,8 +8,8 @@
 
 #include "zkrecipes/clock.hpp"
 
-// The names of a reservation and of its pads. Each is a contender's name with a label after the UUID. Releases must
-// agree on them, so they never change. See recipes/mutex/PROTOCOL.md.
+// The names of a reservation and of its pads (the placeholder znodes of a waiting `reserve`). Each is a contender's name
+// with a label after the UUID. All releases must agree on these names, so they never change. See recipes/mutex/PROTOCOL.md.
 namespace zkr::recipes {
 
 /// The parsed label `for-<key>-<token>-<seconds or never>-`.
@@ -27,11 +27,11 @@ struct reservation_name {
 inline constexpr std::chrono::seconds longest_idle_limit = std::chrono::hours(24 * 365 * 100);
 inline constexpr int pads_per_reservation = 2;
 
-/// Returns the key of an ID, which may have any length and any characters.
+/// Returns the key that stands for an ID in znode names. The ID may have any length and any characters.
 [[nodiscard]] std::string reservation_key(std::string_view id);
 /// @param number  From 1 to pads_per_reservation.
 [[nodiscard]] std::string pad_label(int number);
-/// Inserts a label into the path of a contender, or into its stem.
+/// Inserts a label after the UUID in a contender's path. The path may still lack its sequence number.
 [[nodiscard]] std::string with_label(std::string_view contender, std::string_view label);
 
 [[nodiscard]] bool is_reservation(std::string_view path);

@@ -23,7 +23,7 @@ void share_queue(contender_settings& queue, const std::vector<std::string>& extr
   queue.has_own_pattern = !own_pattern.empty() && own_pattern != patterns.front();
   if (queue.has_own_pattern) patterns.insert(patterns.begin(), own_pattern);
   patterns.insert(patterns.end(), extra_patterns.begin(), extra_patterns.end());
-  // A holder that writes a release mark may not know these patterns.
+  // Turn off release marks (see contender_waiting.cpp), because the holder that writes a mark may not know these patterns.
   if (queue.has_own_pattern || !extra_patterns.empty()) queue.marks_from.reset();
 }
 

@@ -26,10 +26,10 @@ struct registration_settings {
   create_mode mode = create_mode::ephemeral;
   acl_list acl = {};
   acl_list parent_acl = {};
-  /// A persistent node that counts the registrations under `path`, and guards them. Empty: there is none.
+  /// A persistent znode that counts the registrations at `path`, and whose version their writes check. It may be empty.
   std::string generation_path = {};
-  /// Frees what the next registration needs. It is called on any thread, at least once, as soon as the application gives the
-  /// registration up or can see that it has ended. The znode may still exist.
+  /// Frees the resources that the next registration needs. It is called on any thread, at least once, as soon as the
+  /// application removes the registration or can see that it has ended. The znode may still exist.
   std::function<void()> on_leave = {};
 };
 
@@ -60,11 +60,11 @@ class kept_node {
 
   /// Records the result of a read or an exists request for the generation znode.
   void see_generation(settled<reply_value> found);
-  /// Unset where there is no generation node.
+  /// Returns the value of the generation znode, or nothing if there is no such znode.
   [[nodiscard]] std::optional<std::int64_t> generation() const { return generation_; }
   [[nodiscard]] std::int32_t generation_version() const { return generation_version_; }
-  /// Whether a delayed create of this session has made `found` since the generation was read. It returns true only once
-  /// for each znode, because a znode whose creation did not raise the generation looks the same.
+  /// Whether a delayed create of this session has made `found` since the generation znode was read. It returns true only
+  /// once per znode, because a create that did not raise the generation cannot be told from a delayed one.
   [[nodiscard]] bool has_outdated_generation(const stat_t& found, std::int64_t session);
 
   /// Records that a change or a deletion at the current version may arrive late. A later znode with this path would
@@ -93,8 +93,8 @@ class kept_node {
   const std::shared_ptr<claim_register> claims_;
   std::optional<std::int64_t> czxid_;
   std::int64_t session_ = 0;  // the znode's owner
-  bool has_claim_ = false;    // A persistent znode is shared, so it is in the register only while it is being deleted.
-  bool steps_ = false, stays_plain_ = false;  // The latest write skipped a version; the next must not.
+  bool has_claim_ = false;    // Our znode is in `claims_`. A persistent one is shared, so only while it is deleted.
+  bool steps_ = false, stays_plain_ = false;  // The last write skipped a version; the next must not.
   std::int32_t version_ = 0;
   std::optional<std::int64_t> generation_;
   std::int32_t generation_version_ = 0;

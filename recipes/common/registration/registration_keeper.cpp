@@ -77,7 +77,7 @@ void registration_keeper::set_data(std::string data, handler<void> done) {
 
 void registration_keeper::remove(handler<void> done) {
   if (settings_.on_leave) settings_.on_leave();
-  if (!done && client_.session().state == session_state::closed) return;  // over already, or a forked child's copy
+  if (!done && client_.session().state == session_state::closed) return;  // closed, or in a forked child
   {
     const std::scoped_lock lock(mutex_);
     if (status_.load()->presence != presence::ended) {
@@ -97,7 +97,8 @@ subscription registration_keeper::observe(unique_function<void(const registratio
     return {};
   }
   std::unique_lock lock(mutex_);
-  // No report follows the end, and the first one runs inside this call if the client is gone.
+  // An ended registration sends no more reports, so it needs no lock. The lock must be free, because the first report runs
+  // inside this call if the client is gone.
   if (status_.load()->presence == presence::ended) lock.unlock();
   return status_.subscribe(client_, std::move(handler));
 }

@@ -42,7 +42,8 @@ void registration_machine::on_cancel() {
   }
 }
 
-/// A write that waited for the next connection could hit another owner's node, which has the same name and version.
+/// After a disconnect, we read the znode again before we change or delete it. A write that waited for the next connection
+/// could hit another owner's znode with the same name and version.
 void registration_machine::on_suspended() {
   unconfirmed_ = true;
   if (sent_) node_.note_lost_write(session_id());  // The machine may leave its state before that reply is due.
@@ -51,7 +52,7 @@ void registration_machine::on_suspended() {
 
 /// If the znode was deleted during the disconnect, its watch reports that.
 void registration_machine::on_reconnected() {
-  // An election or a restart closes every connection, and gives every session its full timeout again, also the rival's.
+  // A ZooKeeper leader election or a restart gives every session its full timeout again, so the wait for the other owner restarts.
   if (wait_.limit > duration::zero()) restart_wait();
   if (node_.czxid() && was_present_ && !is_over()) report_present();
   // Servers that were restored from a backup may have earlier data or an earlier owner's znode, which no watch reports.
@@ -111,7 +112,8 @@ void registration_machine::settle() {
   read_behind();
 }
 
-/// Every guarded write expects the generation's version. Kafka does not raise it, so a late copy could hit a Kafka broker.
+/// Sends a write to our znode. If there is a generation znode, the write checks its version, so that a delayed copy fails.
+/// Kafka does not raise that version, so a delayed copy could still hit a Kafka broker's znode.
 void registration_machine::write_znode(operation what, on_answer<operation> then) {
   auto rule =
       node_.generation()
@@ -123,7 +125,7 @@ void registration_machine::write_znode(operation what, on_answer<operation> then
 }
 
 void registration_machine::on_reply_lost() {
-  // A change of the data may precede this write, although the machine has stopped waiting for its reply.
+  // Record the lost write if it may change or delete the znode. An earlier data change may also still be in flight.
   if (has_stored_ || removing_) node_.note_lost_write(session_id());
   if (!removing_) begin_look();  // Other events wait until the outcome is known.
 }
@@ -260,7 +262,8 @@ void registration_machine::restart_wait() {
   wait_.is_over = false;
   const auto look_again = [this] {
     wait_.is_over = true;
-    // A read alone proves nothing: a follower still answers reads while its leader, which expires sessions, is stalled.
+    // Send a write barrier before the read. A ZooKeeper follower still answers reads while the leader, which expires
+    // sessions, is stalled.
     if (stage_ == stage::waiting) settle();
   };
   wait_.timer = after(wait_.limit, look_again, lasting::session);
@@ -293,7 +296,7 @@ void registration_machine::take(const node& found) {
   if (is_new) act(emit_action{.what = emit_stored, .number = wanted_.serial});
 }
 
-/// A persistent znode that exists already becomes ours only when it has our data.
+/// Takes over an existing persistent znode by writing our data to it. The znode counts as ours only after that write.
 void registration_machine::adopt() {
   begin_look();
   has_stored_ = true;

@@ -113,7 +113,7 @@ class registration_machine final : public settled_machine {
   new_data wanted_;
   std::optional<new_data> sent_;  // the data of the update in flight
   std::string stored_;
-  bool made_parents_ = false;   // in the current batch of requests
+  bool made_parents_ = false;   // The current batch of requests has created the znode's parents.
   bool may_have_made_ = false;  // The last create was not rejected.
   bool was_present_ = false;
   bool has_stored_ = false;   // This registration has tried to change a znode's data.

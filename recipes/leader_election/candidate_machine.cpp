@@ -15,7 +15,7 @@ constexpr duration longest_failback_retry = std::chrono::minutes(5);
 /// A transaction deletes at most this many znodes, which keeps it far below the servers' limit for a request.
 constexpr std::size_t most_overtaken = 256;
 
-/// A ranked candidate needs a listing of its own when it joins.
+/// Returns a candidate's queue settings. A candidate with a priority needs its own listing when it joins.
 contender_settings candidate_settings(const leader_election_options& options, std::shared_ptr<local_queues> local) {
   auto queue = election_queue(options);
   queue.may_be_overtaken = true;
@@ -24,7 +24,8 @@ contender_settings candidate_settings(const leader_election_options& options, st
   return queue;
 }
 
-/// The tool's default ID, HOST-PID, changes at a restart. Its key is therefore that of the host name, as for an empty ID.
+/// Returns the key that stands for an ID in the candidate's name. An empty ID uses the host name. So does the tool's default
+/// ID, HOST-PID, which changes at each restart.
 std::string key_of_own(const std::string& id) {
   const auto host = this_host_name();
   return candidate_key(id.empty() || id == host + '-' + std::to_string(::getpid()) ? host : id);
@@ -73,7 +74,7 @@ void candidate_machine::find_position(const std::vector<contender>& turns) {
   if (found == turns.end()) return contender_machine::find_position(turns);
   const auto own = static_cast<std::size_t>(found - turns.begin());
   const bool is_asked = request_ && request_->stage == handoff_stage::asked && is_own(request_->successor);
-  // The paused ID and the successor of a handoff overtake others regardless of priorities.
+  // Two candidates overtake regardless of priorities: the one that a pause reserves the leadership for, and a handoff's successor.
   const bool is_wanted = pause_ ? pause_->key == key_ : is_asked && turns.front().name == request_->leader;
   if (pause_ && own == 0 && !is_wanted) return wait_for_paused_id(turns, *pause_);
   // During a handoff, no candidate overtakes by priority, because it might overtake the successor.
@@ -85,7 +86,8 @@ void candidate_machine::find_position(const std::vector<contender>& turns) {
   if (failback_after_ && own != 0) consider_failback(turns, own);
   is_kept_back_ = own != 0 && std::any_of(turns.begin() + (pause_ ? 0 : 1), found,
                                           [this](const contender& one) { return outranks(one); });
-  // A contender that we could not overtake may leave. So may a candidate of 0.8.0, which steps aside for a successor.
+  // List again when the predecessor leaves, if we may then be able to overtake. That holds behind a contender that we could
+  // not overtake, and for a handoff's successor, for which candidates of release 0.8.0 step aside.
   set_list_when_woken(is_kept_back_ || (is_asked && own > 1));
   contender_machine::find_position(turns);
 }
@@ -98,7 +100,8 @@ bool candidate_machine::outranks(const contender& other) const {
 /// Returns the names of the waiting candidates that are ahead of us, but belong behind us.
 std::vector<std::string> candidate_machine::choose_overtaken(const std::vector<contender>& turns, std::size_t own,
                                                              bool is_wanted) const {
-  // If the first znode is a stray, its owner may already lead with a later znode that has the same UUID.
+  // A retried create can leave two znodes with one UUID. If the first znode is such a duplicate, its owner may lead with the
+  // other.
   const auto first_uuid = turns.front().name.substr(0, zkr::detail::contender_label_at);
   std::vector<std::string> names;
   for (auto at = own; at-- > (pause_ ? 0U : 1U) && names.size() < most_overtaken;) {
@@ -188,7 +191,7 @@ void candidate_machine::yield_for(const std::string& request) {
   act(emit_action{.what = emit_notice, .number = notice_yield});
 }
 
-/// If the write is applied, the watch on the request reports it, unless the request is withdrawn right afterwards.
+/// Writes the next stage into the handoff request. Our watch on the request reports success, unless the request is then withdrawn.
 void candidate_machine::advance_request(handoff_stage to) {
   ZKRECIPES_EXPECT(request_.has_value());
   auto next = *request_;
@@ -230,7 +233,7 @@ void candidate_machine::consider_failback(const std::vector<contender>& turns, s
     }
     return restart_stable_period();
   }
-  // An attempt blocks other handoffs while it lasts.
+  // Back off between attempts, because each attempt blocks other handoffs while it lasts.
   retry_pause_ = std::clamp<duration>(2 * retry_pause_, shortest_failback_retry, longest_failback_retry);
   restart_stable_period();
   const handoff_request wanted{.uuid = {}, .leader = leader, .successor = ahead->name};

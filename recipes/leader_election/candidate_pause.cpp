@@ -8,8 +8,9 @@ namespace zkr::recipes {
 
 // ---- the flag -------------------------------------------------------------------------------------------------------
 
-/// The flag's event precedes that of any later deletion, but only on one connection. A candidate may therefore take its turn
-/// without a listing only from a reply of `no_node` until the watch fires or the connection drops.
+/// Reads and watches the flag znode of a pause. The event for its creation precedes the event for any later deletion, but
+/// only on one connection. So a candidate may take its turn without a listing only after a reply of `no_node`, and only
+/// until the watch fires or the connection drops.
 void candidate_machine::read_flag() {
   needs_listing_ = true;
   ++flag_reads_;
@@ -49,9 +50,9 @@ void candidate_machine::follow_pause(std::optional<pause_record> now) {
               [this, record = *now](settled<stat_t> own) { read_record(record, own ? *own : stat_t{}); });
 }
 
-/// As for a reservation, the time before our znode was created is the difference of two of the servers' timestamps, and a timer
-/// covers the rest. `resume` writes to the record and a repeated pause replaces it, so it has a watch of its own.
-/// @param own  It is set for the first read, which starts the timer.
+/// Reads the record znode of a pause, and watches it, because resume() writes to it and a repeated pause replaces it. The
+/// pause's age at our create is the difference of two server timestamps. A timer measures the rest of the limit.
+/// @param own  The stat of our znode. It is set only for the first read, which starts the timer.
 void candidate_machine::read_record(const pause_record& record, std::optional<stat_t> own) {
   const auto on_read = [this, record, own](settled<node> found) {
     if (found.is(errc::no_node)) return read_flag();
@@ -68,8 +69,8 @@ void candidate_machine::read_record(const pause_record& record, std::optional<st
   ask_lasting(read_node{join_path(path(), record.name()), true}, on_read, [this, record] { read_record(record, {}); });
 }
 
-/// The paused ID ends a resumed pause once it leads, which proves that it is running. If it is stopping, it leaves that to
-/// its next process.
+/// Ends a resumed pause if it reserves the leadership for us and we lead, which proves that our process is running. A
+/// process that is stopping leaves the pause for its replacement to end.
 void candidate_machine::end_pause_if_resumed() {
   if (pause_ && is_resumed_ && pause_->key == key_ && holds_grant() && !stopping_.stop_requested()) end_pause(*pause_);
 }
@@ -87,7 +88,8 @@ void candidate_machine::end_pause(const pause_record& record) {
 
 // ---- the turn -------------------------------------------------------------------------------------------------------
 
-/// Called if we are first, but do not have the paused key. We wait until the paused ID overtakes us, or the pause ends.
+/// Called if we are first, but a pause reserves the leadership for another ID. We wait until that ID overtakes us, or the
+/// pause ends.
 void candidate_machine::wait_for_paused_id(const std::vector<contender>& turns, const pause_record& record) {
   const auto cannot_overtake = [&](const contender& one) { return is_old_paused_id(one.name, record); };
   if (std::ranges::any_of(turns, cannot_overtake) && is_news("old " + record.uuid)) {

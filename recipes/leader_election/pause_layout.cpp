@@ -50,7 +50,8 @@ std::optional<pause_record> pause_in(const std::vector<std::string>& children) {
   return std::nullopt;
 }
 
-/// A command that deletes the whole election deletes its pause too. A write would use up the watch of another client's candidate.
+/// Protects the znodes of a pause, unless the command deletes the whole election. A write is harmful too, because it would
+/// use up the watch of another client's candidate.
 std::optional<znode_use> pause_use(const use_query& asked) {
   if (!belongs_to_pause(asked.path)) return std::nullopt;
   const std::string election(parent_path(asked.path));

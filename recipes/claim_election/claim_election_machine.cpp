@@ -62,7 +62,7 @@ void claim_election_machine::follow(const node& other) {
 
 // ---- claiming -------------------------------------------------------------------------------------------------------
 
-/// Claims the leadership, after a read has found no leader.
+/// Claims the leadership once the epoch znode exists and is valid. It is called after a read has found no leader.
 void claim_election_machine::claim_if_ready() {
   if (epoch_error_) return fail(*epoch_error_);
   if (!epoch_) return prepare();
@@ -118,7 +118,8 @@ void claim_election_machine::make_claim() {
     auto guard = guard_.emplace(options_.epoch_path, uuid()).creation(options_.acl);
     writes.create(std::move(guard.path), "", std::move(guard.options));
   }
-  // If the servers applied a claim late, no campaign would own the znode, and the election would have no leader.
+  // The claim raises the epoch's version, so that a delayed copy fails. Such a copy would create a leader znode that no
+  // campaign owns, and the election would have no leader.
   send_write(commit{std::move(writes)}, late_copy::raise_version(options_.epoch_path, attempt_.version),
              &claim_election_machine::on_claimed, &claim_election_machine::settle);
 }
@@ -149,11 +150,12 @@ void claim_election_machine::on_claimed(settled<committed> results) {
   prepare();
 }
 
-/// Resolves a claim whose reply was lost. Kafka's layout has no place for a marker znode, so the claim is recognised by
-/// the leader znode and the epoch together.
+/// Finds out whether a claim whose reply was lost has been applied. Kafka's znodes leave no room for a marker znode, so the
+/// claim is recognised by the leader znode and the epoch together.
 void claim_election_machine::settle() {
   ask<read_operation>(read_node{options_.epoch_path}, &claim_election_machine::on_epoch);
-  // Another campaign of this client may have sent the same claim with its own guard. only_while() needs ours.
+  // Checks that our guard znode exists, because only_while() needs it. Another campaign of this client may have sent the
+  // same claim with a different guard.
   if (guard_) {
     ask_behind(check_exists{guard_->path()},
                [this](settled<stat_t> found) { attempt_.lacks_guard = found.is(errc::no_node); });
@@ -229,7 +231,7 @@ void claim_election_machine::resign() {
   transaction writes;
   writes.check(options_.epoch_path, claim_->epoch_version);
   remove_at(writes, options_.path, node_version_);
-  // Both versions repeat if the znodes are deleted and recreated. The guard's name does not.
+  // The guard znode's unique name makes a delayed copy fail. The two versions can repeat if their znodes are recreated.
   if (guard_) writes.remove(guard_->path());
   auto rule = guard_ ? late_copy::use_new_name(guard_->path())
                      : late_copy::accepted("Without a guard, it can delete a claim in a recreated tree.");
@@ -300,7 +302,8 @@ void claim_election_machine::resigned() {
   look();
 }
 
-/// For a claim whose leader znode is not ours. If another client has deleted that znode, the guard is still there.
+/// Deletes the guard znode of a claim that does not own the leader znode. The guard remains if another client has deleted
+/// our leader znode.
 void claim_election_machine::discard_guard() {
   if (guard_ && (epoch_error_ || (epoch_ && epoch_->stat.num_children != 0))) discard(guard_->path());
   guard_.reset();

@@ -66,7 +66,7 @@ class claim_election_machine final : public settled_machine {
   void on_examined(settled<stat_t> found);
   void on_repaired(settled<created> made);
 
-  // The actions of the state table.
+  // These are the actions of the state table in PROTOCOL.md.
   void look();
   void claim_if_ready();
   void prepare();
@@ -95,7 +95,7 @@ class claim_election_machine final : public settled_machine {
   attempt attempt_;
   std::optional<claim> claim_;
   std::optional<tree_guard> guard_;  // the last claim's guard, a child of the epoch znode
-  bool may_guard_ = true;            // until the server rejects a guard
+  bool may_guard_ = true;            // false once the server has rejected the creation of a guard
   std::int32_t node_version_ = 0;    // the version of our leader znode
   bool claiming_ = false;            // the outcome of the last claim is not known yet
   bool leading_ = false;             // a grant was requested, and the resignation has not begun

@@ -25,7 +25,7 @@ class cohort : public std::enable_shared_from_this<cohort> {
   /// A shared_ptr, because its address identifies the waiter.
   using waiter = std::shared_ptr<handler<maybe_lock>>;
   enum class node { none, wanted, held };
-  /// The shared znode while it holds the lock.
+  /// One period in which the shared znode holds the lock. `turns` counts the local holders in that period.
   struct tenure {
     held_lock lock;
     int turns = 0;

@@ -15,7 +15,7 @@ class lockable_mutex::state {
   state(operations client, mutex_options options, unique_function<void()> on_lost)
       : client_(std::move(client)), mutex_(client_, std::move(options)), on_lost_(std::move(on_lost)) {}
 
-  /// Without a timeout, it waits without a limit. With a timeout of zero, it does not wait for other contenders.
+  /// Acquires the lock. If `timeout` is unset, it waits without a limit. If it is zero, it does not wait for other contenders.
   bool lock(std::optional<duration> timeout) {
     if (!on_lost_) {
       detail::raise(error(errc::invalid_argument, "lock", {}, "on_lost: the function must not be empty"));
@@ -67,7 +67,8 @@ class lockable_mutex::state {
     return acquired.error();
   }
 
-  /// Waits for the other threads of this process. The znode cannot exclude them, because it can be lost.
+  /// Waits until no other thread of this process uses this object. The znode alone cannot exclude those threads, because it
+  /// can be lost.
   bool enter(std::optional<duration> timeout) {
     std::unique_lock guard(local_mutex_);
     const auto is_free = [this] { return !entered_; };

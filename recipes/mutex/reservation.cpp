@@ -44,7 +44,7 @@ class step_machine final : public contender_machine {
 constexpr std::string_view touching_state = "touching";
 
 contender_settings queue_of_steps(contender_settings queue) {
-  queue.creates_parents = false;  // That would revive a reservation whose successor holds the lock.
+  queue.creates_parents = false;  // That could revive a deleted reservation while another client has the lock.
   return queue;
 }
 
@@ -72,7 +72,8 @@ void step_machine::on_created(settled<created> made) {
   made.is(errc::no_node) ? begin() : contender_machine::on_created(made);
 }
 
-/// The write makes a deletion in flight fail, which could otherwise delete the reservation after this step.
+/// Writes to the reservation before the step starts. The new version makes any deletion in flight fail, which could
+/// otherwise delete the reservation after this step.
 void step_machine::on_turn() {
   ZKRECIPES_EXPECT(own_.has_value());
   enter(touching_state);
@@ -92,7 +93,7 @@ void step_machine::on_touched(settled<committed> touched) {
 
 void step_machine::on_reconnected() { is_in(touching_state) ? list() : contender_machine::on_reconnected(); }
 
-/// The idle time starts at the end of the step.
+/// Deletes our znode and writes to the reservation, so that the reservation's idle time starts at the end of this step.
 void step_machine::withdraw() {
   if (own_) give_back(std::move(own_->path), {settings().path, reservation_id_});
   own_.reset();
@@ -106,7 +107,7 @@ class release_machine final : public settled_machine {
  private:
   void begin() override;
   void on_lock_listed(settled<child_list> children);
-  /// Fails the call. The error differs if one of these pads belongs to a waiting call of `reserve` with our ID.
+  /// Fails the call. The error differs if one of `pads` (placeholder znodes) belongs to a waiting `reserve` with our ID.
   void look_for_waiter(std::vector<std::string> pads);
   void list_steps();
   void on_steps(settled<child_list> steps);
@@ -147,7 +148,7 @@ void release_machine::look_for_waiter(std::vector<std::string> pads) {
   auto pad = join_path(path(), pads.back());
   pads.pop_back();
   ask(read_node{std::move(pad)}, [this, pads = std::move(pads)](settled<node> found) {
-    if (found.is(errc::no_node)) return begin();  // It may have become our reservation.
+    if (found.is(errc::no_node)) return begin();  // The pad may have become our reservation.
     if (!found || found->data != reservation_id_) return look_for_waiter(pads);
     std::ostringstream text;
     text << "a call of reserve for \"" << reservation_id_ << "\" is still waiting, and will take the lock; stop the "
@@ -181,7 +182,7 @@ void release_machine::on_removed(settled<reply_value> removed) {
   fail(removed.error());
 }
 
-/// A reservation leaves no release mark, and its data is its ID.
+/// Returns the queue settings without release marks. A reservation writes none, and its data must remain its ID.
 contender_settings queue_without_marks(const mutex_options& at, wait_mode if_blocked) {
   auto queue = mutex_queue(at);
   queue.marks_from.reset();

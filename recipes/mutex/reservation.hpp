@@ -19,9 +19,8 @@ void start_step(const operations& client, const mutex_options& at, std::string i
 /// Returns held_lock::step() for the znode of a holder.
 [[nodiscard]] std::int64_t step_number(std::string_view holder);
 
-/// Raises the `pzxid` of a reservation above its `mzxid`, which tells a waiter that a step has not ended cleanly.
-/// Apache ZooKeeper does that when it deletes the znode of a killed step, but ClickHouse Keeper only when it creates a
-/// child.
+/// Returns a transaction that raises a reservation's `pzxid` above its `mzxid`, which tells waiters that a step has not ended
+/// cleanly. Apache ZooKeeper raises `pzxid` when it deletes a killed step's znode, but ClickHouse Keeper only on a create.
 [[nodiscard]] transaction mark_of_running_step(const std::string& reservation, const acl_list& acl);
 
 /// The error of a step or a release that does not find its reservation.

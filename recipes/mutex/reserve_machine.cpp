@@ -23,8 +23,8 @@ reserve_machine::reserve_machine(contender_settings queue, duration idle_limit) 
 
 // ---- joining --------------------------------------------------------------------------------------------------------
 
-/// A waiter may skip its listing based on the three contenders ahead of it. With the pads, all three belong to this
-/// call, so the next waiter lists the queue and finds the reservation.
+/// Creates our znode and two placeholder znodes (pads). A waiter may skip its listing based on the three contenders ahead of
+/// it. With the pads, all three belong to this call, so the next waiter lists the queue and finds the reservation.
 void reserve_machine::join(std::string stem) {
   if (needs_parents_) make_directory(path(), parent_options());
   std::vector<std::string> stems{stem};
@@ -38,7 +38,7 @@ void reserve_machine::join(std::string stem) {
       [this, stem](settled<committed> made) { on_joined(stem, made); }, [this, stems] { on_join_lost(stems); });
 }
 
-/// The UUID shows a part of our key, so that later calls with other IDs need not watch us.
+/// Returns a UUID that includes part of our ID's key, so that later `reserve` calls with other IDs need not watch us.
 std::string reserve_machine::own_uuid() const {
   auto made = uuid();
   if (made.size() == zkr::detail::uuid_layout::length) made.replace(keyed_group_at, key_digits().size(), key_digits());
@@ -47,8 +47,8 @@ std::string reserve_machine::own_uuid() const {
 
 std::string reserve_machine::key_digits() const { return std::string(keyed_group) + name_.key.substr(0, 6); }
 
-/// An earlier call with our ID may get the reservation while we are far back in the queue. That deletes its pads, so
-/// watch one.
+/// Watches a placeholder znode (pad) of an earlier call that may have our ID. That call deletes its pads when it gets the
+/// reservation, which we have to notice even if we are far back in the queue.
 void reserve_machine::watch_call(const std::string& pad) {
   if (std::exchange(watched_call_, pad) == pad) return;
   const auto moved = [this, pad] {
@@ -101,7 +101,7 @@ void reserve_machine::on_join_lost(const std::vector<std::string>& stems) {
 void reserve_machine::find_position(const std::vector<contender>& queue) {
   const auto first = queue.empty() ? std::nullopt : reservation_name::parse(queue.front().name);
   if (first && first->key == name_.key) return adopt(join_path(path(), queue.front().name), *first);
-  // Our own pads follow our znode, so any earlier pad is another call's.
+  // Our own placeholder znodes (pads) follow our znode, so any earlier pad belongs to another call.
   const auto is_own = [this](const contender& one) { return own_ && one.name == node_name(own_->path); };
   const auto own = std::ranges::find_if(queue, is_own);
   const auto call = std::find_if(queue.begin(), own, [this, digits = key_digits()](const contender& one) {
@@ -134,7 +134,8 @@ void reserve_machine::adopt(const std::string& reservation, const reservation_na
              then);
 }
 
-/// The reservation keeps our number and our czxid as its token. Its own czxid is higher than those of the waiters.
+/// Replaces our znodes with the reservation, which keeps our sequence number. Its fencing token is our czxid, because the
+/// reservation's own czxid is higher than those of the waiters.
 void reserve_machine::on_turn() {
   ZKRECIPES_EXPECT(own_.has_value());
   enter("converting");
@@ -156,7 +157,8 @@ void reserve_machine::on_turn() {
   send_write(commit{std::move(writes)}, late_copy::use_new_name(own_->path), then, &reserve_machine::stop_conversion);
 }
 
-/// Once our znode is gone, the lost transaction has been applied or never will be. The next listing shows which.
+/// Deletes our znode after the reply to the transaction that creates the reservation was lost. Once the znode is gone, that
+/// transaction has been applied or never will be. The next listing shows which.
 void reserve_machine::stop_conversion() {
   send_write(remove_node{own_->path}, late_copy::use_new_name(own_->path), [this] { rejoin(); });
 }
@@ -173,7 +175,7 @@ void reserve_machine::withdraw() {
   for (auto& pad : std::exchange(pads_, {})) discard(std::move(pad));
 }
 
-/// The names of our znodes arrive in the reply to the join, so on_joined() has to delete them.
+/// While the create is in flight, the names of our znodes are unknown. on_joined() deletes them when the reply arrives.
 void reserve_machine::on_cancel() {
   if (!is_in(contender_state::creating)) leave();
 }

@@ -38,7 +38,7 @@ class reserve_machine final : public contender_machine {
 
   reservation_name name_;
   std::vector<std::string> pads_;
-  std::string watched_call_;  // A pad of the earliest call that may have our ID.
+  std::string watched_call_;  // A placeholder znode of the earliest call that may have our ID.
   bool needs_parents_ = false;
 };
 

@@ -57,7 +57,7 @@ using recipes::shared_mutex_queue;
 
 shared_mutex::shared_mutex(operations client, shared_mutex_options options)
     : client_(std::move(client)), options_(std::move(options)), reading_(recipes::keep_reading(client_)) {
-  // A writer has to know whether it may write to its znode.
+  // The default ACL is resolved here, because a writer has to know whether it may write to its znode.
   options_.acl = detail::acl_or_default(client_, options_.acl);
 }
 

@@ -10,8 +10,8 @@ std::string shared_mutex_machine::own_uuid() const {
   return name_suffix() == writer_pattern ? announcing_uuid() : uuid();
 }
 
-/// One transaction replaces the writer's znode with a reader's that has the same sequence number. No other client can
-/// see neither znode, or get in between.
+/// One transaction replaces the writer's znode with a reader's znode that has the same sequence number. Other clients always
+/// see one of the two, so no contender can get in between.
 void shared_mutex_machine::on_downgrade() {
   if (!reader_.empty()) return;  // The pending result serves all callers.
   if (!holds_grant()) {

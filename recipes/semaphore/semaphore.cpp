@@ -58,7 +58,7 @@ void wake_up_machine::on_leases(settled<child_list> leases) {
   const auto fitting = leases ? semaphore_room::count_fitting(queue_, leases->names) : 0;
   if (fitting < semaphore_room::least_for_wake_up) return succeed();
   queue_.resize(fitting - 2);  // A waiter watches the second znode before its own.
-  // The last znode goes first and alone. If it cannot be written, another wake-up has come this far, or the ACL forbids it.
+  // The last znode is rewritten first and alone. If that fails, another wake-up has come this far, or the ACL forbids writes.
   go_on("waking");
   rewrite(queue_.back());
   queue_.pop_back();

@@ -39,7 +39,7 @@ semaphore_machine::semaphore_machine(const semaphore_options& options, std::int3
       count_(static_cast<std::size_t>(count)),
       directory_(semaphore_layout::leases_of(options.path)) {}
 
-/// A try-lock is about to leave, so no permits are set aside for it.
+/// A try-lock's name omits the number of permits that it wants. It leaves soon, so other contenders keep no permits free for it.
 std::string semaphore_machine::name_suffix() const {
   if (settings().if_blocked == wait_mode::try_once) return std::string(lock_pattern);
   return semaphore_room::waiter_suffix(count_, permits_);
@@ -58,7 +58,8 @@ void semaphore_machine::find_position(const std::vector<contender>& queue) {
   if (settings().if_blocked == wait_mode::wait) {
     look_for_room({queue.begin(), std::next(own)});
   } else if (position + static_cast<std::ptrdiff_t>(count_) <= permits_) {
-    // A try-lock does not wait for the internal lock, whose holder may be just another try-lock. Its leases decide.
+    // A try-lock skips the semaphore's internal lock, whose holder may be just another try-lock. The position of its lease
+    // znodes decides whether it gets the permits.
     has_overtaken_ = true;
     std::copy_if(queue.begin(), own, std::back_inserter(overtaken_waiters_),
                  [](const contender& one) { return semaphore_room::is_waiter(one.name); });
@@ -67,8 +68,8 @@ void semaphore_machine::find_position(const std::vector<contender>& queue) {
   contender_machine::find_position(queue);
 }
 
-/// Goes ahead without the internal lock if there is room for all earlier contenders too. We wait in the queue
-/// meanwhile. A late reply is still valid, because earlier contenders can only leave, and later ones leave room for us.
+/// Takes the permits without the internal lock if enough are free for all earlier contenders too. We wait in the queue while the
+/// leases are listed. A late reply is still valid, because earlier contenders can only leave, and later ones leave room for us.
 void semaphore_machine::look_for_room(std::span<const contender> up_to_ours) {
   if (semaphore_room::count_fitting(up_to_ours, {}) < up_to_ours.size()) {
     has_waited_ = true;
@@ -79,7 +80,7 @@ void semaphore_machine::look_for_room(std::span<const contender> up_to_ours) {
     const bool queues =
         is_in(contender_state::listing) || is_in(contender_state::arming) || is_in(contender_state::waiting);
     if (!queues || !own_ || node_name(own_->path) != queue->back().name) return;
-    // A missing directory has no leases, and the empty list has been counted above.
+    // A missing directory means that there are no leases. The first check of this function has shown that we fit in that case.
     has_overtaken_ =
         leases ? semaphore_room::count_fitting(*queue, leases->names) == queue->size() : leases.is(errc::no_node);
     if (has_overtaken_) return on_turn();
@@ -111,7 +112,8 @@ void semaphore_machine::request_leases(lasting how_long, const leases_reaction& 
   });
 }
 
-/// The internal lock only orders the queue, so it needs no grant. A listing after our creates shows all older leases.
+/// Creates our lease znodes. A listing after these creates shows all older leases. The internal lock only orders the queue,
+/// so we request no grant for it.
 void semaphore_machine::on_turn() {
   ZKRECIPES_EXPECT(own_.has_value());
   enter(taking_leases);
@@ -145,7 +147,7 @@ void semaphore_machine::on_lease(settled<created> made) {
   go_on(counting_leases);
 }
 
-/// Settles the usual case without a round trip of its own. has_to_wait() deals with the others.
+/// Checks that no lock uses the semaphore's path. That usual case costs no extra round trip. has_to_wait() handles a conflict.
 void semaphore_machine::on_path_listed(settled<child_list> children) {
   has_no_rival_ = children && rivals_among(children->names, rival_kind::lock).empty();
 }
@@ -221,7 +223,8 @@ std::int32_t semaphore_machine::place_among(const child_list& children) {
   return place;
 }
 
-/// Returns the lowest number of permits among our leases and the older ones, whose holders rely on their own numbers.
+/// Returns the lowest `permits` setting in the names of our lease znodes and the older ones. Each holder relies on its own
+/// setting.
 std::int32_t semaphore_machine::lowest_limit(const child_list& children) {
   const auto newest = newest_sequence();
   auto lowest = permits_;
@@ -245,7 +248,8 @@ std::int32_t semaphore_machine::newest_sequence() const {
   return newest;
 }
 
-/// Whether the waiters that a try-lock has passed still fit. Later try-locks make way for ours, so their leases do not count.
+/// Whether enough permits remain for the waiters that this try-lock has passed. Newer leases do not count, because their
+/// try-locks yield to ours.
 bool semaphore_machine::leaves_room_for_overtaken(const child_list& children) const {
   if (overtaken_waiters_.empty()) return true;
   auto leases = children.names;
@@ -255,7 +259,8 @@ bool semaphore_machine::leaves_room_for_overtaken(const child_list& children) co
   return semaphore_room::count_fitting(overtaken_waiters_, leases) == overtaken_waiters_.size();
 }
 
-/// Only the front of the queue advances by itself, so a contender there wakes the others.
+/// Asks for other waiters to be woken if enough permits are free. Only contenders near the front of the queue notice that
+/// themselves.
 void semaphore_machine::wake_others_if_due(std::ptrdiff_t free_permits) {
   const auto* const local = sharers();
   const bool joins_blindly = local != nullptr && local->count > settings().lists_up_to;  // without checking for room
@@ -263,7 +268,7 @@ void semaphore_machine::wake_others_if_due(std::ptrdiff_t free_permits) {
   if (is_near_front_ && (has_waited_ || joins_blindly) && is_worth_it) act(emit_action{.what = emit_notice});
 }
 
-/// No watch reports the leases that a restore has removed.
+/// Lists the leases again, because no watch reports lease znodes that a restore from a backup has removed.
 void semaphore_machine::on_reconnected() {
   if (is_in(watching_leases)) return list_leases();
   contender_machine::on_reconnected();

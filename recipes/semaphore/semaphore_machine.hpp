@@ -62,7 +62,7 @@ class semaphore_machine final : public contender_machine {
   std::set<std::string, std::less<>> stems_;    // our leases' names without their sequence numbers
   std::map<std::string, std::int64_t> leases_;  // the czxids of our existing leases, by path
   try_listings lease_tries_;
-  std::vector<contender> overtaken_waiters_;  // Those that a try-lock has passed.
+  std::vector<contender> overtaken_waiters_;  // The waiters that this try-lock has passed.
   bool has_overtaken_ = false;                // We have gone ahead without the internal lock.
   bool has_waited_ = false;                   // We have found no room at least once, so others may be waiting too.
   bool is_near_front_ = false;                // At most one contender was before us in the last listing.

@@ -50,8 +50,8 @@ class barrier_change_machine final : public settled_machine {
   const std::string parent_;
   const std::string guard_stem_;  // the part of a guard's name that precedes the UUID
   std::string guard_;             // It is empty unless the guard may exist.
-  /// The other guards from the first listing that still exist. A later guard belongs to a concurrent call, and is left
-  /// alone so that concurrent calls do not interrupt each other forever.
+  /// The guards of other calls that the first listing showed and that still exist. A guard that appears later belongs to a
+  /// concurrent call. It is not deleted, so that concurrent calls do not interrupt each other forever.
   std::optional<std::vector<std::string>> earlier_guards_;
   bool needs_parents_ = false;
   bool is_changing_ = false;  // A transaction that changes the barrier has not been answered.
@@ -176,7 +176,7 @@ class call_turn {
   using queue = std::deque<starter>;
   struct all_queues {
     std::mutex mutex;  // It also guards the queues.
-    /// The turns own the queues, because waiting calls have handles of the client.
+    /// The call_turn objects own the queues. Waiting calls refer to the client, so a shared_ptr here would form a cycle.
     std::map<std::string, std::weak_ptr<queue>> by_path;
   };
 
@@ -222,7 +222,7 @@ void begin_barrier_call(const operations& client, const barrier_options& options
                         handler<void> done, call_options wait) {
   if (auto why = why_no_barrier(client, options.path)) return done(*std::move(why));
   if (goal && !wait.timeout) wait.timeout = recipes::default_timeout;
-  const auto given = std::make_shared<std::optional<recipes::call_turn>>();  // A change takes its turn from here.
+  const auto given = std::make_shared<std::optional<recipes::call_turn>>();  // Passes the turn to a set or a lift.
   auto start = [client, options, goal, given, until = detail::deadline(client, wait),
                 open = goal ? recipes::keep_open(client) : nullptr,
                 done = std::move(done)](const result<void>& waited) mutable {

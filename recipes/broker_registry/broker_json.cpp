@@ -139,10 +139,10 @@ result<broker_info> parse_broker(std::string_view text_of_all) {
 
 namespace recipes {
 
-// The rules of Kafka's EndPoint, SecurityProtocol, Broker and SupportedVersionRange.
+// These checks follow Kafka's classes EndPoint, SecurityProtocol, Broker and SupportedVersionRange.
 std::string unreadable_to_kafka(const broker_info& of) {
   constexpr std::array<std::string_view, 4> protocols{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"};
-  // These include the characters of IPv6 addresses.
+  // The characters that a host may contain, including those of IPv6 addresses.
   constexpr std::string_view of_hosts = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-%._:";
   std::set<std::string> listeners;
   for (const auto& one : of.endpoints) {

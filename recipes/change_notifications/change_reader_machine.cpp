@@ -96,7 +96,7 @@ void change_reader_machine::on_tree_event(const watch_fired& fired) {
   if (fired.path != path()) {
     if (parent_path(fired.path) != path()) return;
     const std::string name(node_name(fired.path));
-    // Another kind of child is not counted, so the check fails and a listing reports its name.
+    // A child that is no notification is not counted. The next check then fails, and a listing reports the child's name.
     if (sequence_of(name, settings_.prefix)) {
       const bool exists = announced_.exists[name] = fired.type == watch_event_type::created;
       ++(exists ? announced_.creations : announced_.deletions);
@@ -148,7 +148,7 @@ void change_reader_machine::on_listed(settled<child_list> all) {
   ask(check_exists{path(), true}, &change_reader_machine::on_directory, &change_reader_machine::on_watch);
 }
 
-/// The directory is older than what was reported. Listing it again after a write barrier rules out a lagging server.
+/// Lists the directory again after a write barrier, because it looks older than what was reported. The server may be lagging.
 void change_reader_machine::list_after_barrier() {
   forget_listing();
   follows_barrier_ = true;
@@ -156,7 +156,8 @@ void change_reader_machine::list_after_barrier() {
   ask_behind(list_children{path(), true}, &change_reader_machine::on_listed, &change_reader_machine::on_watch);
 }
 
-/// The next notifications may get lower zxids than those that were reported, and the same names.
+/// Resets the reader's position after a restore, because new notifications may have lower zxids than those already reported,
+/// and the same names.
 void change_reader_machine::forget_lost_history(const stat_t& directory) {
   const position newest{directory.pzxid, static_cast<std::int32_t>(twice_creations(directory) / 2)};
   last_ = directory.czxid == directory_ ? std::optional(newest) : std::nullopt;
@@ -225,7 +226,7 @@ void change_reader_machine::on_read(const std::string& name, settled<node> seen)
   if (--reading_ == 0) failure_ ? read_again_later() : report_changes();
 }
 
-/// The other new notifications wait too, because the one whose read has failed may precede them.
+/// Postpones all new notifications after a failed read, because the unread notification may precede the others.
 void change_reader_machine::read_again_later() {
   for (const auto& one : std::exchange(found_, {})) listed_.erase(one.what.name);
   if (const auto why = std::exchange(failure_, std::nullopt)) refused(*why);
@@ -239,7 +240,7 @@ void change_reader_machine::report_changes() {
   if (!found_.empty()) last_ = found_.back().at;
   found_.clear();
   if (news.may_have_missed || !news.changes.empty()) tell(std::move(news));
-  // A handler may skip a report that has a problem, so the changes are not in the same one.
+  // The error gets a report of its own, because a handler may skip a report that has a problem, and would lose its changes.
   if (unreadable_) tell({.problem = std::exchange(unreadable_, std::nullopt)});
   remove_old();
   end_round();
@@ -258,7 +259,8 @@ bool change_reader_machine::may_have_missed_changes() {
   return static_cast<std::size_t>(twice) != 2 * found_.size();
 }
 
-/// Every reader tries the same transaction, so deletions are batched even if notifications expire one by one.
+/// Deletes expired notifications. Every reader tries the same transaction, so deletions are batched even if notifications
+/// expire one by one.
 void change_reader_machine::remove_old() {
   if (!settings_.retention || removing_) return;
   const auto newest = std::max_element(listed_.begin(), listed_.end(),
@@ -294,7 +296,7 @@ void change_reader_machine::remove_old() {
 }
 
 void change_reader_machine::on_removed(const std::vector<std::string>& names, settled<committed> gone) {
-  // The permission to delete is that of the directory. Any other error concerns one notification.
+  // no_auth concerns all notifications, because the directory's ACL governs deletions. Any other error concerns only one.
   const auto culprit = gone || gone.is(errc::no_auth) ? std::nullopt : gone.error().failed_operation();
   for (std::size_t i = 0; i < names.size(); ++i) {
     const auto one = listed_.find(names[i]);

@@ -34,7 +34,7 @@ class change_reader_machine final : public settled_machine {
   /// The limits of one transaction that deletes expired notifications.
   static constexpr std::size_t most_removals = 500;
   static constexpr std::size_t most_removal_bytes = 100'000;
-  /// Expired notifications are deleted once there is one for this many retained ones, or once they fill a transaction.
+  /// Expired notifications are deleted once `expired >= retained / retained_per_removal`, or once they fill a transaction.
   static constexpr std::size_t retained_per_removal = 16;
 
   /// @param reports Receives the reports, which change_watch then delivers.
@@ -50,7 +50,7 @@ class change_reader_machine final : public settled_machine {
   struct listed {
     position at;                    ///< The czxid is 0 if the znode has not been read yet, or is unreadable.
     std::int64_t ctime = 0;         ///< Milliseconds.
-    bool removal_answered = false;  ///< It is deleted, or the server has rejected that.
+    bool removal_answered = false;  ///< The server has deleted the znode, or has rejected the deletion.
   };
   struct found {
     position at;
@@ -66,7 +66,7 @@ class change_reader_machine final : public settled_machine {
   };
 
   void begin() override;
-  /// Servers that were restored from a backup use the names of lost notifications again.
+  /// Reads everything again, because servers that were restored from a backup reuse the names of lost notifications.
   void on_reconnected() override { begin(); }
   void on_listed(settled<child_list> all);
   void on_directory(settled<stat_t> directory);
@@ -107,17 +107,17 @@ class change_reader_machine final : public settled_machine {
   std::size_t reading_ = 0;               // the number of reads in flight
   std::map<std::string, listed> listed_;  // the directory's notifications, as of the last listing
 
-  // Of all sessions:
-  std::int64_t directory_ = 0;              // its czxid; 0: there is none, or it was never read
-  bool absent_ = false;                     // it is reported that there is no directory
-  bool problem_told_ = false;               // since the last list
-  bool removal_refused_ = false;            // it is reported, in this session
-  std::optional<std::uint32_t> creations_;  // in this directory up to the last report, twice
-  stat_t listed_stat_;                      // the directory's, by the last list or check
-  std::optional<position> last_;            // of what was reported
-  std::vector<found> found_;                // what is not reported yet, of the last list
-  std::optional<error> failure_;            // a server's error for a read of that list, other than no_auth
-  std::optional<error> unreadable_;         // why a notification of that list could not be read
+  // These members outlast a session:
+  std::int64_t directory_ = 0;              // The directory's czxid, or 0 if it is missing or was never read.
+  bool absent_ = false;                     // The subscriber has been told that the directory is missing.
+  bool problem_told_ = false;               // An error has been reported since the last listing.
+  bool removal_refused_ = false;            // A rejected deletion has been reported in this session.
+  std::optional<std::uint32_t> creations_;  // twice_creations() of the directory, as of the last report.
+  stat_t listed_stat_;                      // The directory's stat, as of the last listing or check.
+  std::optional<position> last_;            // The position of the last notification that was reported.
+  std::vector<found> found_;                // The notifications of the last listing that are not yet reported.
+  std::optional<error> failure_;            // The server's error for a notification's read, other than no_auth.
+  std::optional<error> unreadable_;         // Why a notification of the last listing could not be read.
 };
 
 }  // namespace zkr::recipes

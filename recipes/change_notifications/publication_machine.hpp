@@ -11,7 +11,7 @@ namespace zkr::recipes {
 struct publication_settings {
   std::string path;      ///< The directory of the notifications.
   std::string prefix;    ///< The prefix of the notifications' names.
-  std::string receipts;  ///< The directory of receipts.
+  std::string receipts;  ///< The directory of marker znodes, which show whether a write was applied.
   std::string data;      ///< The notification's data.
   transaction update = {};
   acl_list acl = {};

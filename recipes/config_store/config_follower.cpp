@@ -110,7 +110,7 @@ void config_follower::take_index(const node& index) {
   }
   const config_version named{.czxid = index.stat.czxid, .entry = all ? all->entries.front() : config_entry()};
   if (all && wanted_ && wanted_->same_as(named.czxid, named.entry)) return doubted_.reset();
-  // The cache itself never goes back, but it can lag behind this store's own publication.
+  // The cache never returns to an older index, but it can lag behind a generation that this store has published.
   if (all && is_own_ && named.before(shown_.czxid, shown_.entry)) return confirm(named);
   take(named);
   if (!all) refuse(named, error(errc::data_inconsistency, {}, {}, not_a_config_store));
@@ -171,7 +171,7 @@ void config_follower::on_loaded(const config_version& which, result<config_conte
   loading_ = false;
   if (stop_.stop_requested()) return;
   const bool still_wanted = wanted_ && wanted_->same_as(which.czxid, which.entry);
-  // A view that cannot keep up with the publications is stale.
+  // The view counts as stale after this many failed loads in a row, because it cannot keep up with the publications.
   constexpr int most_missed_loads = 3;
   missed_loads_ = content ? 0 : std::min(missed_loads_ + 1, most_missed_loads);
   if (missed_loads_ == most_missed_loads) caught_up_ = false;
@@ -184,7 +184,7 @@ void config_follower::on_loaded(const config_version& which, result<config_conte
   } else if (content && (still_wanted || load_is_current_) &&
              !(from_servers_ && shown_.same_as(which.czxid, which.entry))) {
     if (still_wanted) refused_.reset();
-    // Under steady publications, every generation has a successor by the time it is loaded.
+    // Show even a generation that is no longer the newest. Under steady publications, each has a successor once it is loaded.
     const auto good = check(*content);
     caught_up_ = caught_up_ || (good && load_is_current_);
     if (good) {
@@ -199,8 +199,8 @@ void config_follower::on_loaded(const config_version& which, result<config_conte
   publish();
 }
 
-/// No event reports that a piece was restored, or that its ACL has changed. The pause grows with the size of a large
-/// generation, because all readers of a damaged store repeat its load.
+/// Retries the load after a pause, because no event reports that a piece was restored or that its ACL has changed. The pause
+/// grows with the size of a large generation, because all readers of a damaged store repeat the load.
 void config_follower::retry_later(const config_version& which) {
   auto due = [self = shared_from_this(), which](const result<void>& waited) {
     if (!waited) return;

@@ -41,7 +41,7 @@ class config_follower : public std::enable_shared_from_this<config_follower> {
   }
   /// Stops following the store. Waits for a validator call that the follower is running on another thread.
   void stop() noexcept;
-  /// Waits for a running step and starts no other, but completes no handler. stop() must follow.
+  /// Waits for a running step and prevents further steps. It completes no handler, so the caller must call stop() later.
   void mute() const noexcept { zkr::detail::mute(following_); }
   [[nodiscard]] subscription observe(unique_function<void(const config_view&)> handler);
   /// Calls `done` once the servers' configuration is known, or the reason why there is none.
@@ -91,21 +91,21 @@ class config_follower : public std::enable_shared_from_this<config_follower> {
   std::optional<config_version> doubted_;    // looks older than shown_, and waits for confirm()
   std::optional<error> refused_;             // why wanted_ cannot be shown
   bool load_has_failed_ = false;  // refused_ is a server's error, and says nothing about the generation or its ACL
-  bool is_own_ = false;           // shown_ was published from here, so the cache may be behind it
+  bool is_own_ = false;           // this store published shown_, so the cache may lag behind
   bool reported_foreign_file_ = false;
   bool confirming_ = false;
   bool loading_ = false;
   bool load_is_current_ = false;  // since the load began, the cache has been fresh and nothing else was shown
   int missed_loads_ = 0;          // consecutive failed loads, usually of a generation that had left the history
   bool is_ahead_ = false;         // the cache has shown no index since this store published
-  bool caught_up_ = false;        // since the cache became fresh, its generation was shown or rejected
+  bool caught_up_ = false;        // the cache's generation was shown or rejected since the cache became fresh
 
   mutable std::mutex mutex_;
   bool begun_ = false;  // This and the next two members are guarded by mutex_.
   bool known_ = false;
   std::vector<handler<void>> waiting_;
 
-  const report_gate gate_;  // for the steps that call the validator
+  const report_gate gate_;  // runs the steps that call the validator
   subscription following_;  // the handle of gate_
 };
 

@@ -47,8 +47,8 @@ struct config_index {
 [[nodiscard]] std::string to_text(const config_index& all);
 /// Returns std::nullopt if the data is not an index. Empty data is an index without generations.
 [[nodiscard]] std::optional<config_index> parse_index(std::string_view data);
-/// Like parse_index(), but also fails if the znode may have been emptied. In a copied tree, only its children reveal
-/// that.
+/// Like parse_index(), but also fails if another client may have erased the znode's data. In a copied tree, only the znode's
+/// children reveal the loss.
 [[nodiscard]] std::optional<config_index> intact_index(const node& index);
 /// Returns the index after publishing `next`, with at most `keep` generations.
 [[nodiscard]] config_index with_next(const config_index& seen, std::int64_t seen_mtime_ms, config_entry next,
@@ -78,7 +78,7 @@ inline constexpr const char* no_config_key =
 [[nodiscard]] std::string_view uuid_of_part(std::string_view name);
 /// Returns the parts that belong neither to a generation in the index nor to an active publisher.
 [[nodiscard]] std::vector<std::string> leftovers(const std::vector<std::string>& children, const config_index& all);
-/// Whether the children prove that a publication has succeeded. Failed first publications could not have left them.
+/// Whether the store's children prove that a publication has succeeded, because failed ones could not have left them.
 [[nodiscard]] bool shows_publication(const std::vector<std::string>& children);
 
 /// Joins the parts, verifies their size and checksum, and parses the content.

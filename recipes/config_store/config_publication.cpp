@@ -43,7 +43,7 @@ void config_publication::attempt() {
 
 // ---- reading the current state --------------------------------------------------------------------------------------
 
-/// Also reads the store's ACL if the options have none. The two requests share a round trip.
+/// Reads the index, and in the same round trip the store's ACL if the options have none.
 void config_publication::read_index() {
   struct replies {
     std::optional<result<node>> index;
@@ -115,7 +115,7 @@ void config_publication::on_index(const node& index) {
   auto intact = intact_index(index);
   is_intact_ = intact.has_value();
   if (intact) return on_history(*std::move(intact));
-  // A second recovery could mistake the pieces of this repair's first attempt for a generation.
+  // Reuse the recovered index. Recovering it again could mistake the pieces of our first attempt for a generation.
   if (is_unchanged && known.current() != 0) return on_history(std::move(known));
   auto recovered = machine_step<config_index>([this](result<config_index> all) {
     if (!all) return on_unread(all.error());
@@ -147,7 +147,7 @@ void config_publication::on_history(config_index all) {
 /// until the caller's deadline.
 bool config_publication::can_continue_after(errc problem) {
   if (problem != errc::session_lost) return false;
-  // The same failure in the same state shows that no session follows, or that the client is pinned to the lost one.
+  // If the session's state is the same as at the last failure, no new session follows, or the client is pinned to the lost one.
   const auto now = steps().session();
   const std::pair state(now.generation, now.state == session_state::lost);
   return std::exchange(lost_in_, state) != state;
@@ -229,7 +229,8 @@ void config_publication::offer(config_content next) {
   switch_to(std::move(next));
 }
 
-/// The current content may come from this store's snapshot, which does not show that a piece was deleted or overwritten.
+/// Skips a publication that changes nothing, unless the stored generation is damaged. The content that was compared may come
+/// from this store's snapshot, which does not show that a piece was deleted or overwritten.
 void config_publication::skip_unless_damaged() {
   auto loaded = [this](const result<config_content>& stored) {
     if (stored && *stored == current_) return skip_unless_outdated();
@@ -238,7 +239,8 @@ void config_publication::skip_unless_damaged() {
   load_generation(steps(), path(), index_.entries.front(), machine_step<config_content>(loaded), remaining());
 }
 
-/// No write checks the index's version here, and the index may have come from a lagging server.
+/// Reads the index again before a publication is skipped. The first read may have come from a lagging server, and a skipped
+/// publication has no write that would check the version.
 void config_publication::skip_unless_outdated() {
   auto confirmed = [this](const result<node>& index) {
     if (!index) return on_unread(index.error());
@@ -266,8 +268,8 @@ void config_publication::switch_to(config_content next) {
                                                    progress_, keep_open(steps()));
   auto offered = machine_step<void>(
       [this, next = std::move(next)](const result<void>& how) mutable { on_offered(std::move(next), how); });
-  // Seeing a rival counts as a lost race. Otherwise a store that publishes continuously would always win, because its
-  // rivals first have to load its generation.
+  // Back off after seeing another publisher, as after a conflict. Otherwise a store that publishes continuously would always
+  // win, because the other publishers first have to load its generation.
   auto on_rival = [races = of_->races(), began = began_](const emit_action& /*notice*/) { races->note_lost(began); };
   auto unless_beaten = [path = path()](const verdict& end) {
     return end.said.what == publish_machine::emit_beaten ? error(errc::bad_version, "config_store", path)

@@ -51,7 +51,7 @@ void publish_for(const follower_pointer& of, config_order what, config_store::ex
 struct index_seen {
   config_index all;
   stat_t stat;
-  bool is_recovered = false;  ///< The znode was overwritten.
+  bool is_recovered = false;  ///< Another client has overwritten the index, so `all` was rebuilt from the pieces.
 };
 
 void read_index(const follower_pointer& of, handler<index_seen> done, call_options wait) {

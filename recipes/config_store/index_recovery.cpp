@@ -24,7 +24,7 @@ class recovery_machine final : public settled_machine {
       : settled_machine("config_store", std::move(path)), may_be_new_(may_be_new), into_(std::move(into)) {}
 
  private:
-  /// A lagging server could omit a generation, which the repair would then delete.
+  /// Lists the pieces after a write barrier. A lagging server could omit a generation, which the repair would then delete.
   void begin() override {
     enter("listing");
     into_->clear();
@@ -79,8 +79,8 @@ class recovery_machine final : public settled_machine {
   std::size_t missing_ = 0;
 };
 
-/// Gives each generation a distinct number. One without a number gets its successor's number minus one. For the newest,
-/// the successor is the write that destroyed the index, because each write raises the version by one.
+/// Builds an index in which each generation has a distinct number. A generation without a number gets its successor's number
+/// minus one. The newest one's successor is the write that destroyed the index, because each write raises `version` by one.
 config_index index_of(const found_generations& found, std::int32_t version) {
   config_index all;
   auto successor = static_cast<std::uint64_t>(std::max(version, 1));

@@ -15,7 +15,7 @@ namespace zkr::recipes {
 void recover_index(const operations& client, const std::string& path, const node& index, handler<config_index> done,
                    call_options wait);
 
-/// The error of a call that needs the current generation of such a store. `recovered` has at least one entry.
+/// Returns the error for a call that needs the current generation of an overwritten store. `recovered` must have an entry.
 [[nodiscard]] error overwritten_index(const std::string& path, const config_index& recovered);
 
 }  // namespace zkr::recipes

@@ -40,10 +40,10 @@ void publish_machine::begin() {
   ask_behind(check_exists{path()}, &publish_machine::on_marked);
 }
 
-/// While the marker exists, the index cannot be deleted. But it may have been recreated earlier, with the same version.
+/// Checks that the index was not recreated, with the same version, before our marker znode began to prevent its deletion.
 ///
-/// Other publishers delete a part that has no marker. The remaining parts wait for this reply, because they would
-/// overtake a marker whose create the server has throttled.
+/// The remaining parts are sent only after this reply. Otherwise they could overtake a throttled create of the marker, and
+/// other publishers delete any part that has no marker.
 void publish_machine::on_marked(settled<stat_t> index) {
   if (!index || index->czxid != settings_.seen_stat.czxid) {
     index ? conclude({emit_beaten}) : failed(own_error(index.error()));
@@ -78,7 +78,7 @@ void publish_machine::switch_over() {
   set_at(both, settings_.path, to_text(next), settings_.seen_stat.version);
   both.remove(mark());
   may_have_written();
-  // clear() deletes the marker, without which a delayed copy of the transaction fails.
+  // After a lost reply, clear() deletes the marker znode, which makes a delayed copy of this transaction fail.
   send_write(commit{std::move(both)}, late_copy::use_new_name(mark()), &publish_machine::on_switched,
              &publish_machine::clear);
 }
@@ -109,7 +109,7 @@ void publish_machine::withdraw() {
       [this](settled<committed> removed) { removed ? end() : clear(); }, &publish_machine::clear);
 }
 
-/// Only the upload can be cancelled. Once the switch has been sent, the machine waits for its outcome.
+/// Only the upload can be cancelled. Once the write of the index has been sent, the machine waits for its outcome.
 void publish_machine::on_cancel() {
   if (!uploading_) return;
   failed(*blamed());
@@ -123,8 +123,8 @@ void publish_machine::on_session_over() {
 
 // ---- resolving the outcome and cleaning up --------------------------------------------------------------------------
 
-/// Deletes the marker, after which our switch can no longer be applied. After a write barrier, the index shows whether
-/// it was.
+/// Deletes our marker znode, after which our write of the index can no longer be applied. Then it reads the index after a
+/// write barrier, to find out whether that write was applied.
 void publish_machine::clear() {
   enter("clearing");
   uploading_ = false;
@@ -158,7 +158,7 @@ void publish_machine::on_index(settled<node> index) {
   if (!now) std::erase_if(names, [&](const auto& name) { return !unused || uuid_of_part(name) != entry_.uuid; });
   unanswered_ = names.size();
   for (const auto& name : names) {
-    // The index may name the part again if the servers are restored before this request arrives.
+    // Check the index's version, because a restore before this request arrives can bring back an index that names the part.
     transaction unless_changed;
     unless_changed.check(path(), index->stat.version).remove(below(name));
     send_write(commit{std::move(unless_changed)}, late_copy::use_new_name(below(name)),

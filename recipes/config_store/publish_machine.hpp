@@ -14,7 +14,7 @@ namespace zkr::recipes {
 struct publish_settings {
   std::string path;
   config_index seen;
-  stat_t seen_stat;                ///< The index's stat. The switch requires that the index still has this version.
+  stat_t seen_stat;                ///< The index's stat. The publication requires that the version is unchanged.
   std::vector<std::string> parts;  ///< At least one.
   std::size_t history = 1;
   acl_list acl = {};

@@ -88,8 +88,8 @@ step plus(std::int64_t delta, const std::string& path) {
   };
 }
 
-/// It writes even if the number seems to be right, because the read may have come from a lagging server. It also repairs
-/// an emptied znode, but it does not overwrite data in another format.
+/// Returns a change that sets the counter to `value`. It writes even if the number seems right, because the read may have
+/// come from a lagging server. It repairs an emptied znode, but does not overwrite data in another format.
 versioned_node::change become(counter_reader read, std::int64_t value) {
   using change = result<std::optional<std::string>>;
   return [read = std::move(read), value](const node& seen) -> change {
@@ -137,7 +137,8 @@ void start(versioned_node& on, counter_format format, step how, handler<node> do
   on.async_update(in_terms_of_nodes(reader_of(on, format), std::move(how)), kind, std::move(done), std::move(wait));
 }
 
-/// A mismatch is decided by a read alone, so the server has to catch up first. The read follows in the same round trip.
+/// Sends a sync, because a failed comparison writes nothing and so would not notice a stale read. The caller's read shares
+/// the round trip.
 void catch_up(const versioned_node& on, const call_options& wait) {
   if (!on.why_refused()) operations(on.client()).async_sync(on.settings().path, nullptr, wait);
 }

@@ -26,8 +26,8 @@ std::optional<std::int64_t> from_big_endian(std::string_view bytes) {
   return static_cast<T>(number);
 }
 
-/// Whether the bytes could be a decimal number. As an int64, such bytes exceed 6 * 10^17, and fewer than one value in
-/// 10^9 has them. The rule would not work for an int32, because a counter can reach "0000", which is 808,464,432.
+/// Whether the bytes could be a decimal number. Read as a binary int64, such bytes exceed 6 * 10^17, and fewer than one value
+/// in 10^9 looks like that. The test would not work for an int32, because a counter can reach 808,464,432, which is "0000".
 bool looks_decimal(std::string_view bytes) {
   return bytes.find_first_not_of("0123456789+-. \t\r\n") == std::string_view::npos;
 }

@@ -86,8 +86,8 @@ void enter_machine::on_ready(settled<stat_t> ready) {
   look_again_ = false;
 }
 
-/// Curator's members may delete `ready` before our next read, so the event itself opens the barrier. It does not after
-/// a disconnect, because a restore can bring back an earlier `ready`.
+/// A write event for `ready` opens the barrier by itself, because Curator's members may delete `ready` before our next read.
+/// After a disconnect the event is not enough, because a restore can bring back an earlier `ready`.
 void enter_machine::on_ready_change(watch_event_type what) {
   const bool was_written = what == watch_event_type::created || what == watch_event_type::data_changed;
   was_opened_ = was_opened_ || (was_written && !look_again_);
@@ -127,7 +127,7 @@ std::vector<std::string> enter_machine::one_per_id(const std::vector<std::string
   return counted;
 }
 
-/// Two living members with one ID would otherwise wait without an explanation.
+/// Reports another member that has our ID. Two live members with one ID would otherwise wait without an explanation.
 void enter_machine::report_same_id(const std::vector<std::string>& others) {
   const auto is_ours = [own = identity_in(node_name(own_->path))](const std::string& name) {
     return identity_in(name) == own;
@@ -168,8 +168,8 @@ void enter_machine::wait() {
   ask(read_node{own_->path, true}, on_own, &enter_machine::on_change);
 }
 
-/// `ready` is older than our znode, and too few members are present to open. Checks whether its round is still in
-/// progress.
+/// Checks whether an earlier round of the barrier is still in progress. It is called if `ready` is older than our znode, and
+/// too few members are present to open the barrier.
 void enter_machine::judge(const std::vector<std::string>& others) {
   go_on("judging");
   unjudged_ = others.size();
@@ -204,7 +204,7 @@ void enter_machine::open(const std::vector<std::string>& members) {
   } else {
     writes.create(ready_path(), {}, {.mode = create_mode::persistent, .acl = options_.acl});
   }
-  // The members have unique names, and leave before a next round can have this version of ready.
+  // A delayed copy is harmless: the members have unique names, and leave before a later round's `ready` can have this version.
   send_write(commit{std::move(writes)}, late_copy::accepted("It fails once the members that it checks have left."),
              &enter_machine::on_opened, &enter_machine::look);
 }

@@ -51,8 +51,7 @@ void leave_machine::decide(std::vector<std::string> members) {
     }
     round_ = members;
   }
-  // Ignore members that have entered since the first listing. One that has left may have entered again, and be waiting
-  // for us.
+  // Ignore members that have entered since the first listing. Such a member may already be in the next round, waiting for us.
   std::erase_if(round_, [&](const auto& name) { return !std::binary_search(members.begin(), members.end(), name); });
   if (round_.empty()) return clear();
   const bool we_are_lowest = own_is_there_ && own_name_ < round_.front();

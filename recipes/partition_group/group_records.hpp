@@ -50,7 +50,7 @@ struct group_config {
   friend bool operator==(const group_config&, const group_config&) = default;
 };
 
-/// What the planner needs to know about a member. Its plan repeats the terms, which tells the member that they are in effect.
+/// What the planner needs to know about a member. The planner copies these terms into the member's plan to confirm them.
 struct member_terms {
   int weight = 1;
   std::string zone = {};

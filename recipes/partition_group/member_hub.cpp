@@ -98,7 +98,7 @@ void member_hub::look_at_acls(const call_options& wait) {
   on_machine_thread(client_).async_children(paths / "members", std::move(on_listed), {}, wait);
 }
 
-/// The epochs and checkpoints that a member creates outlive it, so its ACL must not shut out the members that are running.
+/// Starts the member, unless its ACL would lock the running members out of the epoch and checkpoint znodes, which outlive it.
 void member_hub::start(bool shuts_others_out) {
   if (shuts_others_out) {
     return std::exchange(joining_, nullptr)(
@@ -150,7 +150,7 @@ void member_hub::stop() noexcept {
   if (member) member->post(cancel{errc::closed});
 }
 
-/// If the settings do not allow a lease, the member could never own its share. It leaves, so that the others get it.
+/// Leaves the group if the settings allow no lease. The member could never own its partitions, so other members must get them.
 void member_hub::leave_if_refused(const error& why) {
   if (why.code() != errc::invalid_argument || !verdict_) return;
   verdict_ = why;
@@ -203,7 +203,8 @@ void member_hub::on_finish() {
   answer_leaving(std::move(waiting));
 }
 
-/// The caller may destroy the group next, so the calls of `on_revoked` come first, unless they take too long.
+/// Completes the calls of leave after the `on_revoked` callbacks, unless those take too long. The caller may destroy the
+/// group next.
 void member_hub::answer_leaving(std::vector<handler<void>> waiting) {
   if (waiting.empty()) return;
   auto answer = [waiting = std::move(waiting), verdict = verdict_](const result<void>& /*in_time*/) mutable {
@@ -272,7 +273,7 @@ void member_hub::hand_out(const std::shared_ptr<const grant>& lease, const std::
   });
 }
 
-/// The loss of a checkpoint during `drain` or `leave_for_restart` is also the result of that call.
+/// Reports a lost checkpoint. A pending `drain` or `leave_for_restart` also fails with this error.
 void member_hub::on_checkpoint_lost(const error& why) {
   report_problem(client_, why);
   const std::scoped_lock lock(mutex_);

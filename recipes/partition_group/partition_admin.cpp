@@ -57,7 +57,7 @@ class admin_machine final : public settled_machine {
                &admin_machine::begin);
   }
 
-  /// A member within its grace period has only a plan.
+  /// Looks for the member in `directory`. A member that has left and is within its grace period has a znode only in `plan`.
   void find_member(std::string_view directory) {
     ask(check_exists{paths_.of(directory, change_.id)}, [this, directory](settled<stat_t> found) {
       if (found) return set_drained();

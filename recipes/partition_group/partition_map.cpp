@@ -13,8 +13,7 @@ namespace zkr {
 namespace recipes::partitions {
 namespace {
 
-/// Planning again does not change a current plan. So if next_plan() would move a partition, the planner has not yet
-/// acted on some change.
+/// Whether the planner has acted on all changes. next_plan() leaves an up-to-date plan as it is, so any move means that it has not.
 bool is_plan_current(const group_config& config, const std::vector<partition_member>& members,
                      std::map<std::string, member_plan> plans) {
   std::vector<planned_member> stored;

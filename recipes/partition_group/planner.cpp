@@ -99,7 +99,7 @@ class plan_draft {
     }
   }
 
-  /// Rounds each member's exact share down or up. Members that already have the larger number round up first.
+  /// Sets each member's quota to its exact share, rounded down or up. Members that already own the larger number round up first.
   void set_quotas() {
     std::int64_t weights = 0;
     for (const auto& one : members_) weights += one.plan.terms.draining ? 0 : one.plan.terms.weight;
@@ -237,7 +237,7 @@ class plan_draft {
   std::vector<planned_member> members_;
   std::vector<part> parts_;
   std::vector<load> loads_;
-  // These three cover only the members for which takes_more() is true.
+  // The next three sets describe only the members for which takes_more() is true.
   std::set<std::size_t> open_zones_;
   std::set<std::pair<std::int64_t, seat>> by_room_;
   std::set<standby_key> by_backed_;

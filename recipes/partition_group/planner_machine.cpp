@@ -40,7 +40,7 @@ class planner_machine final : public group_machine {
   void on_session_over() override { end(); }
   void on_end() override { term_ = {}; }
 
-  /// The server may have been restored from a backup, and no watch reports that a znode has become older.
+  /// Reads everything again, because the server may have been restored from a backup, which no watch reports.
   void on_reconnected() override {
     enter("reading_again");
     config_node_ = member_list_ = drained_list_ = {};
@@ -215,10 +215,11 @@ class planner_machine final : public group_machine {
       auto at = paths().of("plan", id);
       auto data = next ? to_text(*next) : std::string();
       bytes += at.size() + data.size();
-      // plans_ anticipates the result. After any failure, the planner loads the plans again.
+      // plans_ is updated before the write succeeds. After any failure, the planner loads the plans again.
       const auto [known, is_new] = plans_.try_emplace(id);
       auto& stored = known->second;
-      // Only the planner writes plans, and the check of its own znode shows that the tree is still the same.
+      // No version is checked. Only the planner writes plans, and the check of its own znode shows that the group was not
+      // recreated.
       if (!next || stored.is_foreign) writes.remove(at);
       if (!next) {
         plans_.erase(known);
@@ -266,7 +267,8 @@ class planner_machine final : public group_machine {
 void run_planner(const operations& client, const std::string& root, const std::string& id, const acl_list& acl,
                  const std::stop_token& stop, const std::function<void(const error&)>& on_failure) {
   auto lead = [client, root, acl, stop](leadership term) {
-    // `stop` also fires at_risk(), but on another thread, which could delay the release until the member has left.
+    // Watch `stop` directly. It also fires at_risk(), but on another thread, which could delay the release until the member
+    // has left.
     const auto until = std::make_shared<zkr::detail::either_stop>(term.at_risk(), stop);
     run_machine(client, std::make_unique<planner_machine>(root, acl, std::move(term)),
                 handler<void>([until](const result<void>&) {}), {.stop = until->token()});

@@ -11,8 +11,8 @@ bool have_same_firings(const job_schedule& one, const job_schedule& other, job_t
   using namespace std::chrono_literals;
   if (one.text() == other.text()) return true;
   if (one.approximate_period() || other.approximate_period()) return false;
-  // Each walk skips from a firing to the next one that is at least a step later. The walks thus meet every value of the
-  // minute, of the hour, of both day fields, and of the month, which also shows the offset of the zone.
+  // Each pair is a step and a number of samples. The loop compares firings that are at least one step apart. The samples thus
+  // reach every value of the minute, the hour, both day fields and the month, and the months also reveal the zone's offsets.
   constexpr std::array<std::pair<std::chrono::milliseconds, int>, 4> walks{
       {{1ms, 60}, {1h, 25}, {24h, 62}, {28 * 24h, 14}}};
   for (const auto& [step, count] : walks) {
@@ -31,7 +31,7 @@ std::chrono::milliseconds early_start_wait(const job_schedule& schedule, job_tim
   const auto previous = schedule.latest_at(now);
   const auto next = schedule.next_after(now);
   if (schedule.approximate_period() || !previous || !next) return {};
-  // A line with a short period may start almost a whole period late, and must keep its own firing.
+  // Only the last 1% of a period counts as early, because a call with a short period may start almost a whole period late.
   const bool is_early = *next - now <= std::min(longest_job_wait, (now - *previous) / 100);
   return is_early ? *next - now : std::chrono::milliseconds();
 }

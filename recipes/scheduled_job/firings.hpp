@@ -17,8 +17,8 @@ inline constexpr std::chrono::milliseconds longest_job_wait = std::chrono::secon
 /// Returns the time until the next firing if a call at `now` has been started early for that firing, and otherwise zero.
 [[nodiscard]] std::chrono::milliseconds early_start_wait(const job_schedule& schedule, job_time now);
 
-/// Whether a run of `firing` leaves the firing of a call at `called` unserved, because it is an earlier one or belongs to
-/// another schedule. For job_schedule::once_per(), ask only about a requested retry, because the host's clock may be wrong.
+/// Whether `firing` is earlier than the firing of a call at `called`, or belongs to another schedule. With
+/// job_schedule::once_per(), use it only for a requested retry, because the host's clock may be wrong.
 [[nodiscard]] bool is_other_firing(const job_schedule& schedule, job_time firing, job_time called);
 
 /// Returns the zone in a result of job_schedule::text(). It is empty for a period.

@@ -20,7 +20,7 @@ std::string zone_name_in(const std::string& path) {
   return at == std::string::npos ? std::string() : path.substr(at + database.size());
 }
 
-/// A mount or a copy can replace the data of a file, or of the file that it links to, and leave the name as it was.
+/// Returns `name` if the file at `path` has that zone's rules. A mount or a copy can replace the file's data and keep the name.
 result<std::string> checked_zone_name(const std::string& path, const std::string& name) {
   const auto used = read_zone_file(path);
   if (!used.problem.empty()) return unusable_zone(used.problem);

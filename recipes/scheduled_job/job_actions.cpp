@@ -15,7 +15,7 @@
 namespace zkr::recipes {
 namespace {
 
-/// Makes `resume` close the firings of the pause. An earlier firing that is still open is then missed.
+/// Makes `resume` skip the firings during the pause. An earlier firing that could still run is recorded as missed.
 void skip_paused_firings(job_history& history, const job_schedule& schedule, job_time paused, job_record& resume) {
   const auto last = schedule.latest_at(resume.started);
   if (schedule.approximate_period() || !last || *last <= std::max(paused, resume.scheduled)) return;
@@ -43,7 +43,7 @@ std::optional<job_record> missed_by(const job_history& history, const job_record
   return std::nullopt;
 }
 
-/// Leaves the history as it is if the request is rejected or already in effect.
+/// Adds an operator's request to the history, unless the request is rejected or already in effect.
 result<void> add_action(job_history& history, job_record request, bool may_be_written) {
   const auto& records = history.records;
   if (records.empty()) return error(errc::no_node);
@@ -74,7 +74,7 @@ result<void> add_action(job_history& history, job_record request, bool may_be_wr
   if (request.action == job_action::resume && pause != nullptr)
     skip_paused_firings(history, *schedule, pause->started, request);
   const auto past = request.started;
-  // Otherwise many pauses would push the last run out of the history. The new entry closes whatever the old ones closed.
+  // Drop old pause entries, so that they do not push the last run out of the history. The new entry skips the same firings.
   constexpr int pause_entries_kept = 20;
   int seen = 0;
   std::erase_if(history.records, [&seen](const job_record& one) {

@@ -50,7 +50,7 @@ std::chrono::milliseconds largest_skew_of(const scheduled_job_options& options) 
 wrong_clock which_has_jumped(const job_clocks& before, const job_clocks& after, duration elapsed,
                              std::chrono::milliseconds limit) {
   const auto passed = std::chrono::floor<std::chrono::milliseconds>(elapsed);
-  // A host's monotonic clock drifts together with its wall clock, which must not look like a jump of the server's.
+  // Allow 0.1% of drift. The host's two clocks drift together, and that must not look like a jump of the server's clock.
   const auto doubt = passed / 1000 + before.round_trip + after.round_trip;
   const bool host = std::chrono::abs(after.host - before.host - passed) > limit;
   const bool server = std::chrono::abs(after.server - before.server - passed) > limit + doubt;

@@ -17,7 +17,7 @@ enum class wrong_clock { none, host, server, either };
 struct job_clocks {
   job_time host = {};
   job_time server = {};                       ///< The earliest time that the server's clock may show.
-  std::chrono::milliseconds round_trip = {};  ///< How much later it may be.
+  std::chrono::milliseconds round_trip = {};  ///< The server's clock may be this much later than `server`.
   wrong_clock jumped = wrong_clock::none;     ///< The clock that was set since the caller's previous reading.
 };
 

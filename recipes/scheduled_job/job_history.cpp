@@ -60,7 +60,7 @@ std::optional<std::string> job_string(const nlohmann::json& entry, const char* n
   return found != entry.end() && found->is_string() ? std::optional(found->get<std::string>()) : std::nullopt;
 }
 
-/// The status decides. The name only tells apart the outcomes that share a status.
+/// Returns the outcome of a stored entry. `status` decides, and `name` only tells apart outcomes that share a status.
 job_outcome job_outcome_of(int status, const std::string& name) {
   switch (status) {
     case 0: return job_outcome::succeeded;
@@ -102,7 +102,7 @@ std::optional<job_record> parse_job_record(const nlohmann::json& entry) {
                     .action = action};
 }
 
-/// The first entry also holds what applies to the whole history.
+/// Parses the fields that apply to the whole history, which are stored in its first entry.
 void parse_job_notes(const nlohmann::json& entry, job_history& into) {
   into.polled = job_instant(entry, "polled_ms");
   into.confirmed = job_instant(entry, "confirmed_ms");
@@ -134,8 +134,8 @@ bool covers_firing(const std::vector<firing_range>& ranges, job_time firing) {
                      [&](const auto& one) { return one.first <= firing && firing <= one.last; });
 }
 
-/// Adds a firing to the ranges. If there are too many, two are merged. The firings between those two can then never
-/// run, so it prefers a gap in the past, and then the shortest one.
+/// Adds a firing to the ranges. If there are too many ranges, two neighbours are merged. The firings in the gap between them
+/// can then never run, so the function prefers a gap in the past, and among those the shortest.
 void keep_success(std::vector<firing_range>& ranges, job_time firing, job_time past) {
   if (covers_firing(ranges, firing)) return;
   const auto later = std::find_if(ranges.begin(), ranges.end(), [&](const auto& one) { return one.first > firing; });

@@ -42,7 +42,7 @@ struct job_history {
   std::optional<job_time> confirmed = {};
   /// How far the server's clock is ahead, if a host has found that it is wrong.
   std::optional<std::chrono::milliseconds> server_ahead = {};
-  /// Covers the firings of the successful runs that have been dropped from `records`, in ascending order.
+  /// Ascending ranges that contain the firings of the successful runs that have been dropped from `records`.
   std::vector<firing_range> succeeded = {};
 
   friend bool operator==(const job_history&, const job_history&) = default;

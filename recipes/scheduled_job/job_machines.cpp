@@ -11,11 +11,11 @@ namespace zkr::recipes {
 job_update_machine::job_update_machine(settings with)
     : settled_machine("scheduled_job", job_history_path(with.path)), with_(std::move(with)) {}
 
-/// Only znodes show the server's clock, so one transaction creates a znode and deletes it again.
+/// Reads the server's clock if needed. Only a znode's stat shows that clock, so a transaction creates a znode and deletes it.
 void job_update_machine::begin() {
   if (!with_.read_clock) return read_history();
   enter("reading_clock");
-  // The lock's directory exists only while it has contenders.
+  // Without the lock, create the probe under the history znode, because the lock's directory exists only while it has contenders.
   const auto probe = join_path(with_.fence.operations().empty() ? path() : with_.path, "clock-" + uuid());
   auto writes = with_.fence;
   writes.create_with_stat(probe).remove(probe);
@@ -76,7 +76,7 @@ void job_update_machine::write_history(const job_history& stored, std::optional<
   send_write(commit{std::move(writes)}, std::move(rule), &job_update_machine::on_written);
 }
 
-/// The write is sent again after a lost reply. If the first one was applied, the second fails, and the data shows why.
+/// A write is resent after a lost reply. If the first attempt was applied, the second fails, and the history then has our data.
 void job_update_machine::on_written(settled<committed> written) {
   if (written) return succeed();
   enter("verifying");

@@ -18,8 +18,8 @@ class job_update_machine final : public settled_machine {
     std::string path;   ///< The job's path.
     transaction fence;  ///< Contains only the `only_while` of the lock. It is empty for an operator's request.
     acl_list acl = {};  ///< For the history, if it has to be created.
-    /// If it is set, the machine first reads the server's clock. It calls this function before the request, and passes
-    /// the server's time to the function that this one returns.
+    /// If set, the machine first reads the server's clock. It calls `read_clock` before sending the request, and later passes
+    /// the server's time to the function that `read_clock` has returned.
     std::function<std::function<void(job_time)>()> read_clock = {};
     std::function<job_history(job_history)> change = {};  ///< Called again after a conflict.
   };

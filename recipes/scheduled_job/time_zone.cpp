@@ -20,7 +20,7 @@ class database_zone final : public time_zone {
 
   [[nodiscard]] std::int64_t local_time(std::int64_t instant) const override { return instant + offset_at(instant); }
 
-  /// No zone is a day away from UTC, or changes its clocks twice within two days.
+  /// Returns the instants of a local time. It assumes that no zone is a day from UTC, or changes its clocks twice in two days.
   [[nodiscard]] local_reading read(std::int64_t local) const override {
     constexpr std::int64_t day = 86'400;
     auto earlier = local - day;
@@ -51,7 +51,7 @@ class database_zone final : public time_zone {
 
 }  // namespace
 
-// Weak, because a linker can also pull this object file into the tool for a template that it instantiates.
+// This is weak because the tool has its own definition, and a linker can still pull in this object file for a template instance.
 [[gnu::weak]] loaded_zone load_time_zone(const std::string& name) {
   const auto path = zone_file_path(name);
   auto file = read_zone_file(path);

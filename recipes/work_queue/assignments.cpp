@@ -9,8 +9,8 @@ namespace {
 constexpr std::size_t sequence_digits = 10;
 constexpr std::size_t most_tasks_in_a_round = 1000;
 
-/// Takes the next task from the head. A last attempt ends the round, because only a worker itself knows whether it
-/// should take one.
+/// Takes the next task from the head. Returns nothing at a task's last attempt, because each worker must decide for itself
+/// whether to take a last attempt.
 std::optional<task_ref> next_assignable(head& first, std::int64_t end, const work_queue_options& options) {
   if (first.retries.empty()) return first.next < end ? std::optional(task_ref{first.next++, 0}) : std::nullopt;
   const auto retry = first.retries.front();

@@ -15,17 +15,18 @@ namespace zkr::recipes::tasks {
 struct entry_name {
   std::string worker;  ///< The name of the owner's znode in `workers`.
   std::uint64_t serial = 0;
-  std::size_t wanted = 0;  ///< How many tasks others may assign to it.
+  std::size_t wanted = 0;  ///< How many tasks other workers may assign to the owner.
 
   [[nodiscard]] std::string prefix() const;
   /// Returns nothing for an entry that takes no assignments.
   [[nodiscard]] static std::optional<entry_name> parse(std::string_view name);
 };
 
-/// An assignment has the even serial of its entry, and a claim has an odd one. That does not hold for workers of earlier releases.
+/// Whether a child of `taken` is an assignment, which has the even serial of its entry in `idle`. A claim has an odd serial.
+/// Workers of earlier releases do not follow this rule.
 [[nodiscard]] inline bool is_assignment(const claim_name& own) { return own.serial % 2 == 0; }
 
-/// The tasks that are reserved for one entry. Their names count only the earlier attempts.
+/// The tasks that are assigned to one entry of the waiting list. Their names count only the earlier attempts.
 struct assignment {
   std::string entry;   ///< The entry's path.
   std::string worker;  ///< The path of its owner's znode.
@@ -34,7 +35,7 @@ struct assignment {
 
 /// Assigns tasks to the entries of a waiting list, and advances the head past them. It skips the caller's own entry at
 /// `position`, and the first entry, whose worker may be paused.
-/// @param end The tail.
+/// @param end The ID after the newest task.
 /// @param claims How many claims share the transaction.
 [[nodiscard]] std::vector<assignment> assign_tasks(const queue_setup& setup,
                                                    const std::vector<std::string>& waiting_list, std::size_t position,

@@ -29,7 +29,7 @@ struct claim_record {
   std::shared_ptr<worker_state> worker = nullptr;
 };
 
-/// Whether a task has reached the application. The handler of its take and a closing client race to change `pending`.
+/// Whether a task has reached the application. The handler of take() sets `received`, unless a closing client is first.
 enum class handover : std::uint8_t { pending, received, withdrawn };
 
 /// Connects a claimed_task to its machine.
@@ -37,8 +37,8 @@ struct claim_link {
   explicit claim_link(claim_record of) : claim(std::move(of)) {}
 
   const claim_record claim;
-  std::weak_ptr<driver> receiver;  // set before the grant is given
-  unique_function<void()> answer;  // the machine sets it, and its listener completes a finish() with it
+  std::weak_ptr<driver> receiver;  // set before the application gets the task
+  unique_function<void()> answer;  // completes a finish(); the machine sets it, and the listener calls it
   std::mutex mutex;
   std::optional<failure> verdict;  // guarded by mutex; the arguments of the first fail()
   std::atomic<bool> was_finish_called = false;
@@ -53,8 +53,8 @@ struct claim_link {
   [[nodiscard]] bool is_with_application() const { return stage == handover::received && !is_unseen; }
 };
 
-/// Starts the machine that holds a claim. When the last such machine of `call` has its grant or has ended, the call is
-/// completed, or submitted again if it has no task. The caller counts the claim in queue_call::granting.
+/// Starts the machine that holds a claim. Once all such machines of `call` have a lease or have ended, the call is completed,
+/// or submitted again if it got no task. The caller must count the claim in queue_call::granting.
 /// @param open The result of keep_open() from before the claim was sent.
 void start_claim(const std::shared_ptr<queue_call>& call, claim_record claim, std::shared_ptr<void> open);
 

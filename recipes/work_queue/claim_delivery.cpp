@@ -44,7 +44,7 @@ void claim_delivery::read_ahead(std::size_t count, std::function<void(const erro
 void claim_delivery::count_reply() {
   if (--unread_ != 0) return;
   if (written_) return read_tasks(written_->mzxid, {written_->mtime, written_at_});
-  const auto why = written_.error();  // The next step may begin inside the call.
+  const auto why = written_.error();  // A copy, because the callback may start a step that overwrites `written_`.
   std::exchange(on_failed_, nullptr)(why);
 }
 
@@ -58,7 +58,7 @@ void claim_delivery::resolve_claims() {
   fence_off();
   ask_behind(check_exists{first_claim()}, [this](settled<stat_t> found) {
     if (found) return read_tasks(found->czxid, {found->ctime, written_at_});
-    // A claim must not stay without a machine.
+    // Retry the read, because a claim that exists needs a machine to finish or release it.
     if (!found.is(errc::no_node)) return (void)after(pause_after_rejection, &claim_delivery::resolve_claims);
     claimed_nothing();
     step_done();

@@ -26,8 +26,9 @@ class claim_delivery : public worker_registration {
   [[nodiscard]] std::string first_claim() const { return path_of(claims_.front()); }
   /// Adds the creation of the claims to the transaction that is about to be sent.
   void create_claims(transaction& writes);
-  /// Reads the first `count` tasks right after that transaction. When they have arrived and count_reply() has been called,
-  /// the claims are delivered, or `on_failed` gets the error of `written_`.
+  /// Reads the first `count` claimed tasks without waiting for the claim transaction. The caller stores the transaction's
+  /// result in `written_` and calls count_reply(). After all replies, the claims are delivered, or `on_failed` gets the
+  /// transaction's error.
   void read_ahead(std::size_t count, std::function<void(const error&)> on_failed);
   void count_reply();
   /// After a lost reply, delivers the claims if the first one exists.

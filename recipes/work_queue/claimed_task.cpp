@@ -36,8 +36,8 @@ struct finish_call {
 /// The message that the client has begun to close. It follows every call that the application has made before.
 struct client_closes {};
 
-/// Holds one claim until the task is finished or given up. A closing client waits for that, unless the application is still
-/// working on the task, because a claim that outlives its session counts as a failed attempt.
+/// Holds one claim until the task is finished or given up. A closing client waits for this machine, because a claim that
+/// outlives its session counts as a failed attempt. It does not wait if the application is still working on the task.
 class claim_holder_machine final : public task_machine {
  public:
   claim_holder_machine(std::shared_ptr<queue_service> service, std::shared_ptr<claim_link> link,
@@ -102,7 +102,7 @@ class claim_holder_machine final : public task_machine {
     service_->finishes().add({claim_path_, link_->claim.name.task.id, session_id(), link_->receiver});
   }
 
-  /// If the shared transaction was rejected, the task is finished in its own one, which shows whether it was the cause.
+  /// Handles the result of a shared_finish. After a rejection, this task is finished alone, which shows whether it was the cause.
   void on_shared(shared_outcome what) {
     if (!finishing_) return;
     if (what == shared_outcome::applied) return finished();
@@ -152,7 +152,7 @@ class claim_holder_machine final : public task_machine {
       if (setup_->is_closed()) on_close();
     }
     auto verdict = is_lost ? call->lost() : as_error_of_writes(why);
-    // Unlike a version, another condition can become true again before the lost attempt arrives.
+    // The lost attempt may still succeed, because a failed condition can become true again. Only a version check cannot.
     if (call->lost_a_reply && !is_lost && verdict.code() != errc::bad_version) {
       may_finish_late_ = true;
       verdict.set_sent(outcome::unknown);
@@ -176,7 +176,7 @@ class claim_holder_machine final : public task_machine {
     end();
   }
 
-  /// The caller must not see the result before the driver has ended the grant.
+  /// Defers the result of finish(), because the caller must not see it before the driver has ended the grant.
   void answer_later(const std::shared_ptr<finish_call>& call, result<void> verdict) {
     link_->answer = [call, verdict = std::move(verdict)] { call->answer(verdict); };
     act(emit_action{.what = emit_notice});

@@ -28,7 +28,7 @@ class failure_record {
   [[nodiscard]] bool has_failed_latest() const noexcept { return failures_ > 0; }
   /// Returns true if this worker should not take a retry while other workers may want it.
   [[nodiscard]] bool is_for_others(const task_ref& retry) const;
-  /// Returns true if the worker may take one such retry anyway, to find out whether it has recovered.
+  /// Whether the worker may take a retry despite is_for_others(), to find out whether it has recovered.
   [[nodiscard]] bool may_probe(const task_ref& retry, time_point now) const;
   /// Records a read of the head. Returns true if the head has a retry that is left to other workers, and they may still
   /// take it.

@@ -37,8 +37,8 @@ void head_claims::check_waiting_list() {
   });
 }
 
-/// With a backlog and no competitor, reading the head would only show this worker's own write. It is always read if it
-/// has retries.
+/// Whether the worker can claim without reading the head. With a backlog and no competitor, the read would only show this
+/// worker's own write. A head that has retries is always read.
 bool head_claims::can_claim_without_look() const {
   return known_ && !has_competitor_ && is_still_on(read_on_) && known_->first.retries.empty() &&
          known_->first.next + static_cast<std::int64_t>(std::max<std::size_t>(wanted(), 1)) <= known_->end;
@@ -81,7 +81,7 @@ void head_claims::on_ends(settled<node> tail_node) {
       [this, ends = seen_](settled<stat_t> workers) { take_from(ends, workers && workers->num_children > 1); });
 }
 
-/// Servers count the children that were ever created under a znode. The `cversion` also counts those that were deleted.
+/// Warns before a directory's sequence counter overflows. It counts the children ever created; `cversion` also counts deletions.
 void head_claims::warn_of_counter(const std::string& directory, const stat_t& stat) {
   const auto created = (static_cast<std::uint32_t>(stat.cversion) + static_cast<std::uint32_t>(stat.num_children)) / 2;
   if (created < std::uint32_t{INT32_MAX} / 10 * 9 || std::exchange(has_warned_of_counter_, true)) return;
@@ -90,7 +90,7 @@ void head_claims::warn_of_counter(const std::string& directory, const stat_t& st
                "reports digest mismatches after its end; zkr doctor shows how to reset it"));
 }
 
-/// @param defers Whether to leave the retries that are for others in the head.
+/// @param defers Whether to skip the retries that this worker should leave to other workers.
 void head_claims::take_from(queue_ends ends, bool defers) {
   if (setup_->is_closed()) return fail_calls(own_error(errc::closed));
   choose(ends, defers);
@@ -140,7 +140,7 @@ void head_claims::on_nothing_ready(bool defers) {
     call->waits || !call->in_flight || !call->has_swept ? waiting_.push_back(call) : call->done({});
     if (!call->waits && !std::exchange(call->has_swept, true)) trying = call;
   }
-  if (trying) {  // A worker that only tries may be gone before its sweeper has made any task ready.
+  if (trying) {  // A caller that does not wait needs a sweep now, because it may exit before the sweeper has run.
     *is_sweeping_ = true;
     sweep([is_sweeping = is_sweeping_, trying](const result<void>&) {
       *is_sweeping = false;
@@ -152,7 +152,7 @@ void head_claims::on_nothing_ready(bool defers) {
 
 // ---- claiming ----
 
-/// The transaction deletes this worker's entry, so it fails if another worker has served that entry.
+/// Sends the claims. The transaction deletes this worker's entry in `idle`, so it fails if another worker has served that entry.
 void head_claims::claim(queue_ends advanced) {
   go_on("claiming");
   saw_nothing_ = false;
@@ -173,7 +173,7 @@ void head_claims::claim(queue_ends advanced) {
     written_at_ = now();
     count_reply();
   };
-  // A claim that the servers applied late would have no machine.
+  // After a lost reply, raise the head's version. Otherwise the servers could apply the claim later, and no machine would hold it.
   send_write(commit{std::move(writes)},
              late_copy::raise_version(at().taken, version, transaction().check(worker_path())), on_written, [this] {
                known_.reset();
@@ -192,7 +192,7 @@ bool head_claims::serve_waiters(transaction& writes) const {
   // The first waiter has stalled. If it is alive, it finds its entry gone and joins again.
   if (turn_ == turn::late && !waiting_list_.empty() && position_ != 0)
     writes.remove(at().idle + '/' + waiting_list_.front());
-  // The successor's watch reports this write instead of the deletion, which saves it a listing of a long waiting list.
+  // Write our entry before its deletion. That event tells the next worker that it is first, without a listing of the waiting list.
   if (turn_ == turn::first && assigned_.empty() && is_crowded_) writes.set(entry_, {});
   return writes.operations().size() != before;
 }

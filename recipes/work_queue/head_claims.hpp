@@ -8,7 +8,8 @@
 
 namespace zkr::recipes::tasks {
 
-/// Reads the head and the tail, and claims tasks from the head. In the waiting list, it also assigns tasks to the other entries.
+/// Reads the queue's head and tail, and claims tasks from the head. A worker in the waiting list also assigns tasks to other
+/// waiters.
 class head_claims : public claim_delivery {
  protected:
   using claim_delivery::claim_delivery;
@@ -45,7 +46,7 @@ class head_claims : public claim_delivery {
   std::size_t taken_count_ = 0;  ///< The number of children of `taken`, as last seen.
   bool saw_nothing_ = false;     ///< No task was ready, and no watch has fired since.
   bool is_crowded_ = false;
-  bool was_promoted_ = false;  ///< The predecessor has made this worker the first, so it has not read the waiting list.
+  bool was_promoted_ = false;  ///< The predecessor's write made this worker the first waiter, without a listing.
 
  private:
   void check_waiting_list();
@@ -64,12 +65,12 @@ class head_claims : public claim_delivery {
   result<node> head_ = error(errc::no_node);
   std::string notes_;                 // The data of `workers`; see add_notes().
   std::optional<queue_ends> known_;   // The head as this worker's latest claim has left it, and the tail before that.
-  std::array<bool, 2> watches_ = {};  // On the head, and on the tail.
+  std::array<bool, 2> watches_ = {};  // Whether the head and the tail have a watch.
   int conflicts_ = 0;
   // A sweep is running for calls that do not wait.
   const std::shared_ptr<bool> is_sweeping_ = std::make_shared<bool>(false);
   bool has_competitor_ = false;  // Another client has written the head after this worker's latest claim.
-  bool serves_alone_ = false;    // Serves no other entry until this worker leaves the waiting list.
+  bool serves_alone_ = false;    // This worker assigns no tasks until it leaves the waiting list.
   bool defers_retries_ = false;  // A timer runs until the next read of the head.
   bool has_warned_of_counter_ = false;
 };

@@ -121,7 +121,7 @@ class dead_letters_machine final : public reading_machine<std::vector<dead_lette
   std::size_t unread_ = 0;
 };
 
-/// Removes the dead letter `id`. Those of `followers` share its transaction, up to the first one that the server rejects.
+/// Removes the dead letter `id`. The same transaction removes the dead letters in `followers`, up to the first rejected one.
 class dead_letter_removal final : public task_machine {
  public:
   dead_letter_removal(std::shared_ptr<const queue_setup> setup, std::int64_t id, dead_letter_fate fate,
@@ -163,7 +163,7 @@ class dead_letter_removal final : public task_machine {
     });
   }
 
-  /// The delay has also ended if its znode is gone, whichever client has deleted it.
+  /// Makes a delayed task due now. It also succeeds if another client has already deleted the task's znode in `later`.
   void end_delay(delay_name delayed) {
     enter("writing");
     delayed_ = delayed;
@@ -193,7 +193,7 @@ class dead_letter_removal final : public task_machine {
     });
   }
 
-  /// Retries the task without creating a znode, for which a quota has no room.
+  /// Puts the task directly into the head, because a quota has no room for another znode.
   void move_to_head() {
     ask(read_node{at().taken}, [this, read_on = connection()](settled<node> found) {
       if (!found) return fail(found.error());
@@ -222,8 +222,8 @@ class dead_letter_removal final : public task_machine {
   }
   void on_session_over() override { in_doubt_ = czxid_.has_value(); }
 
-  /// After a lost reply, a remaining dead letter of `followers_` shows that our transaction was not applied, and that
-  /// another client has removed the first one.
+  /// Called if the dead letter `id_` is gone. After a lost reply, our transaction may have removed it. But if a dead letter
+  /// of `followers_` still exists, the transaction was not applied, and another client has removed `id_`.
   void on_gone() {
     if (!in_doubt_ || followers_.empty()) return conclude_gone();
     unread_ = followers_.size();
@@ -239,7 +239,8 @@ class dead_letter_removal final : public task_machine {
   void conclude_gone() {
     auto why = own_error(errc::no_node, "task " + std::to_string(id_) + " is not a dead letter of this queue");
     if (!in_doubt_) return fail(std::move(why));
-    // Another client may have done the opposite. A retried task that is gone may also have been finished already.
+    // Check the task, since another client may have discarded it instead of retrying it, or the reverse. A retried task that
+    // is gone may also have been finished already.
     ask(check_exists{at().task(id_)}, [this, why](settled<stat_t> task) {
       if (!task && !task.is(errc::no_node)) return fail(interruption(task.error().code()));
       const bool retries = fate_ == dead_letter_fate::retry;
@@ -253,7 +254,7 @@ class dead_letter_removal final : public task_machine {
     const auto rejected = results.error().failed_operation();
     if (results.is(errc::no_node) && rejected == 0U) return on_gone();
     if (!followers_.empty()) {
-      // A dead letter has at most two operations, so the followers that remain precede the rejected one.
+      // Shorten the batch to dead letters before the rejected operation. Each dead letter has at most two operations.
       followers_.resize(std::clamp<std::size_t>(rejected.value_or(0) / 2, 1, followers_.size()) - 1);
       return begin();
     }
@@ -272,7 +273,7 @@ class dead_letter_removal final : public task_machine {
   const std::int64_t id_;
   const dead_letter_fate fate_;
   std::vector<std::int64_t> followers_;
-  std::int64_t newest_czxid_ = INT64_MAX;  // A follower with a higher czxid has failed again.
+  std::int64_t newest_czxid_ = INT64_MAX;  // A dead letter with a higher czxid comes from a later failure.
   std::size_t unread_ = 0;
   std::optional<std::int64_t> czxid_;  // The czxid of the dead letter `id_`.
   std::optional<delay_name> delayed_;  // Set if `id_` is a delayed task instead.

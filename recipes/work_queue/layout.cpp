@@ -171,8 +171,8 @@ void parse_dead_letter(std::string_view text, zkr::dead_letter& into) {
 namespace zkr::recipes {
 namespace {
 
-/// Other applications use the same names, so the data decides. If neither the head nor the tail is readable, it may be
-/// a queue.
+/// Whether the znodes may belong to a work queue. Other applications use the same names, so the data of the head and the tail
+/// decides. If neither is readable, the result is true.
 bool is_queue_at(const tasks::layout& at, const znode_facts& facts) {
   const auto* const tail = facts.get(at.tasks);
   const auto* const head = facts.get(at.taken);
@@ -180,7 +180,7 @@ bool is_queue_at(const tasks::layout& at, const znode_facts& facts) {
   return (tail != nullptr && tasks::tail::parse(tail->data)) || (head != nullptr && tasks::head::parse(head->data));
 }
 
-/// A claim counts for as long as its worker's znode exists.
+/// A claim is in use for as long as its worker's znode exists.
 std::optional<znode_use> task_claim_use(const use_query& asked, const std::string& root) {
   const auto claim = tasks::claim_name::parse(node_name(asked.path));
   if (!claim) return std::nullopt;

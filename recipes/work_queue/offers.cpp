@@ -8,7 +8,7 @@
 namespace zkr::recipes::tasks {
 namespace {
 
-/// Returns the tasks in the data of an offer, or none unless they are what its name says.
+/// Returns the tasks in an offer's data, or none if their number or size differs from the offer's name.
 std::vector<std::string_view> tasks_of(const offer_name& name, std::string_view data) {
   std::vector<std::string_view> all;
   std::size_t bytes = 0;

@@ -25,7 +25,7 @@ struct offer_name {
 
 /// Returns a digest of an ACL that leaves out password hashes. It is never 0.
 [[nodiscard]] std::uint64_t acl_digest(const acl_list& acl);
-/// Producers of one kind would store a task in the same way, so they may serve each other.
+/// Returns a digest of how a producer stores tasks. Producers with the same digest may store each other's offers.
 /// @param acl The acl_digest() of the znodes that the producer creates.
 /// @param acl_version The ACL version of `tasks` when the producer last proved that it may put tasks.
 [[nodiscard]] std::uint32_t offer_kind(std::uint64_t acl, std::size_t capacity, std::int32_t acl_version);
@@ -42,8 +42,8 @@ struct offer {
   std::optional<std::string> data = {};  ///< Unset if the znode is gone, and empty if it cannot be read.
 };
 
-/// Returns the offers that the producer at `position` serves in one transaction. They begin with its predecessor, which
-/// may be paused. Those further ahead are left out, because the oldest offers are the most likely to be withdrawn meanwhile.
+/// Returns the offers that the producer at `position` stores in one transaction. The first is that of its predecessor, which
+/// may be paused. Older offers are left out, because they are the most likely to be withdrawn meanwhile.
 [[nodiscard]] std::vector<offer> choose_offers(const queue_setup& setup, const std::vector<std::string>& waiting_list,
                                                std::size_t position, std::uint32_t kind);
 
@@ -55,8 +55,8 @@ struct known_tail {
   std::int32_t acl_version = 0;
 };
 
-/// Adds the writes that delete the offers, create their tasks, and write each one's first ID into its marker. An offer that
-/// is malformed or exceeds the capacity gets no answer.
+/// Adds the writes that delete the offers, create their tasks, and write each offer's first task ID into its owner's znode in
+/// `producers`. No ID is written for an offer that is malformed or exceeds the capacity.
 void add_offers(transaction& writes, const queue_setup& setup, const std::vector<offer>& offers, known_tail end);
 
 }  // namespace zkr::recipes::tasks

@@ -69,7 +69,7 @@ class producer_machine final : public waiting_list_machine {
     return bytes + tasks * setup_->create_bytes <= most_shared_bytes;
   }
 
-  /// A quota that this client may not read counts as none.
+  /// Reads the quota's limits. A quota that this client may not read is ignored.
   void read_limits() {
     quota_ = {};
     const auto all = quota::candidates(chroot_of(setup_->client) + path());
@@ -83,7 +83,8 @@ class producer_machine final : public waiting_list_machine {
     }
   }
 
-  /// No worker can empty a queue that has lost a directory. One transaction creates them all, so the tail is read first.
+  /// Looks for a missing directory, without which no worker can empty the queue. One transaction creates all directories, so
+  /// the tail is read first.
   void look_for_damage() {
     missing_.clear();
     const auto has_tail = std::make_shared<bool>(false);
@@ -104,8 +105,8 @@ class producer_machine final : public waiting_list_machine {
     step_done();
   }
 
-  /// The marker is created before the tail is read. So while the marker exists, that tail cannot belong to a recreated
-  /// queue.
+  /// Creates this producer's marker znode in `producers`, before the tail is read. While the marker exists, the tail that was
+  /// read cannot belong to a recreated queue.
   void create_marker() {
     kind_.reset();
     marker_path_ = at().marker(uuid());
@@ -136,7 +137,7 @@ class producer_machine final : public waiting_list_machine {
     read_usage(*end);
   }
 
-  /// The usage is newer than the tail, so it includes every put that the tail's version does not rule out.
+  /// Reads the quota's usage after the tail. A put that the usage misses has changed the tail's version, so our write would fail.
   void read_usage(const known_tail& end) {
     const auto of_workers = std::make_shared<std::int64_t>(0);
     const auto count = [of_workers](settled<stat_t> found) { *of_workers += found ? found->num_children : 0; };
@@ -150,7 +151,7 @@ class producer_machine final : public waiting_list_machine {
                });
   }
 
-  /// Rejects the first calls until one fits.
+  /// Rejects calls from the front of `waiting_` until one fits into the queue.
   void admit(const known_tail& end) {
     bool is_over_quota = false;
     for (; !waiting_.empty(); waiting_.pop_front()) {
@@ -221,7 +222,7 @@ class producer_machine final : public waiting_list_machine {
     if (results) {
       marker_ = results->back().stat;
       repaired_ = false;
-      if (std::exchange(conflicts_, 0) == 0) tail_ = next;  // with other producers, it would be stale too often
+      if (std::exchange(conflicts_, 0) == 0) tail_ = next;  // Competing puts would make it stale too often.
       return answer_batch({});
     }
     const auto& why = results.error();
@@ -253,7 +254,7 @@ class producer_machine final : public waiting_list_machine {
     });
   }
 
-  /// An offer would use up the part of a hard quota that is reserved for the workers.
+  /// Whether to post an offer instead of appending. An offer would use up the part of a hard quota that is kept for the workers.
   [[nodiscard]] bool wants_waiting_list() const {
     const auto& next = *waiting_.front();
     return is_crowded_ && !must_append_ && !quota_.is_hard() && now() >= waiting_list_opens_ &&
@@ -264,7 +265,7 @@ class producer_machine final : public waiting_list_machine {
     return offer_kind(*acl_digest_, options().capacity, end.acl_version);
   }
 
-  /// Other producers will write with their own permissions, so this one first shows that it could put the tasks itself.
+  /// Proves that this producer may put tasks, before it posts an offer. Other producers store offers with their own permissions.
   void prepare_waiting_list(const known_tail& end) {
     read_own_acl();
     send_write(create_node{at().offers, {}, mode(create_mode::persistent)},
@@ -312,7 +313,7 @@ class producer_machine final : public waiting_list_machine {
         });
   }
 
-  /// The batch was not stored. Its next attempt bypasses the waiting list, and so finds the reason.
+  /// Called if an offer was not stored. The next attempt appends the batch directly, and so gets the server's error itself.
   void append_instead() {
     for (const auto& call : batch_) call->in_flight = false;
     unbatch();
@@ -339,7 +340,7 @@ class producer_machine final : public waiting_list_machine {
     });
   }
 
-  /// The offer is gone, so the marker no longer changes.
+  /// Reads the result of our offer from our marker znode. The offer is gone, so the marker no longer changes.
   void read_answer() {
     busy_ = true;
     confirm_deletion(entry_);
@@ -362,7 +363,7 @@ class producer_machine final : public waiting_list_machine {
     });
   }
 
-  /// Without the marker, the offer cannot be served any more.
+  /// Gives up our offer by deleting our marker znode, without which no producer can store the offer.
   void give_up_offer(const error& why) {
     forget_entry();
     drop_marker();
@@ -419,7 +420,7 @@ class producer_machine final : public waiting_list_machine {
     const auto blamed_offer = std::find_if(offers.begin(), offers.end(),
                                            [&](const offer& one) { return at().marker(one.name.marker) == culprit; });
     if (!lost_race && blamed_offer == offers.end()) return withdraw();
-    if (!lost_race) discard(blamed_offer->path);  // Its owner finds the reason.
+    if (!lost_race) discard(blamed_offer->path);  // The offer's owner then appends directly, and gets the error.
     check_again();
   }
 
@@ -442,7 +443,7 @@ class producer_machine final : public waiting_list_machine {
   // The waiting list is avoided until then, after the servers have rejected its use.
   time_point waiting_list_opens_ = time_point::min();
   std::optional<std::uint32_t> kind_;  // Set once this producer has shown its permissions.
-  // It is 0 until it is known. The client's executor may set it.
+  // The acl_digest() of this producer's znodes, or 0 until it is known. The client's executor may set it.
   const std::shared_ptr<std::atomic<std::uint64_t>> acl_digest_ = std::make_shared<std::atomic<std::uint64_t>>(0);
 };
 

@@ -22,7 +22,7 @@ class shared_finish_machine final : public task_machine {
     if (session_id() != session_) return on_session_over();
     enter("writing");
     may_have_written();
-    // Each holder whose claim still exists then sends a transaction of its own.
+    // After a lost reply, the machine of each claim that still exists sends a transaction of its own.
     send_write(
         commit{std::move(writes_)},
         late_copy::accepted("It fails once any of its claims is gone, and each holder deletes its own."),

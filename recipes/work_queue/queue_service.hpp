@@ -15,8 +15,8 @@ namespace zkr::recipes::tasks {
 /// What became of a shared transaction. Each of its claims' machines receives this as a message.
 enum class shared_outcome : std::uint8_t { applied, not_applied, unknown };
 
-/// Finishes tasks that have no writes of their own. Those that arrive while a transaction is in flight share the next one. Only
-/// the client's inner strand uses it.
+/// Finishes tasks for which the caller has no further writes. Tasks that arrive while a transaction is in flight share the
+/// next transaction. Only the client's inner strand uses this class.
 class shared_finish : public std::enable_shared_from_this<shared_finish> {
  public:
   struct member {
@@ -52,7 +52,7 @@ struct queue_call {
   std::size_t most = 0;
   bool waits = true;
   bool has_swept = false;    ///< A sweep has begun since the call was made. Only a call that does not wait needs one.
-  std::size_t granting = 0;  ///< Claims that exist, but have no grant yet.
+  std::size_t granting = 0;  ///< Claims that exist, but still wait for their lease.
   std::size_t claims_sent = 0;  ///< The transactions that may have claimed a task for this call.
   struct granted_task {
     claimed_task task;

@@ -8,7 +8,7 @@
 
 namespace zkr::recipes::tasks {
 
-/// The quota that applies to a queue, as the servers publish it below /zookeeper/quota. PROTOCOL.md explains the reserve.
+/// The ZooKeeper quota that applies to a queue, read from /zookeeper/quota. PROTOCOL.md explains how much is kept for workers.
 class quota {
  public:
   /// Returns the paths that can have the quota of the znode `path`, the nearest last. All paths include the chroot.

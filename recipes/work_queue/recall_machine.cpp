@@ -8,7 +8,8 @@
 namespace zkr::recipes::tasks {
 namespace {
 
-/// It writes the head itself, because the sweeper, which would move a task on from `later`, may be the paused worker.
+/// Returns assigned tasks to the head if their worker does not accept them. It does not leave that to the sweeper, which may
+/// run in the paused worker.
 class recall_machine final : public task_machine {
  public:
   recall_machine(std::shared_ptr<const queue_setup> setup, std::string worker_path, std::int64_t session,
@@ -35,7 +36,7 @@ class recall_machine final : public task_machine {
     after(check_interval, &recall_machine::check);
   }
 
-  /// A worker accepts all assignments of its entry at once, so it is enough to check the first.
+  /// Checks whether the assigned tasks were accepted. A worker accepts its batch in one transaction, so the first task is enough.
   void check() {
     enter("checking");
     for (auto& all = open_->all; !all.empty() && all.front().made + check_interval / 2 <= now(); all.pop_front()) {
@@ -59,7 +60,8 @@ class recall_machine final : public task_machine {
     });
   }
 
-  /// An accept deletes the assignments too, so only one of the two succeeds.
+  /// Returns the tasks to the head and deletes their assignments. A worker that accepts them deletes them too, so only one
+  /// succeeds.
   void write_head(head longer, std::int32_t version) {
     transaction writes;
     writes.check(worker_path_);  // A recreated queue can have the same names and versions.

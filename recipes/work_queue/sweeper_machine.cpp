@@ -12,7 +12,7 @@
 namespace zkr::recipes::tasks {
 namespace {
 
-/// Every write of this machine is conditional, so two sweepers at once would do no harm.
+/// Recovers the claims of dead workers, and makes delayed tasks ready. All writes are conditional, so two sweepers do no harm.
 class sweeper_machine final : public task_machine {
  public:
   sweeper_machine(std::shared_ptr<const queue_setup> setup, std::string worker_path, std::int64_t session,
@@ -53,7 +53,7 @@ class sweeper_machine final : public task_machine {
     await_first();
   }
   void on_session_over() override { end(); }
-  /// The server may have been restored from a backup, and no watch reports that a znode has become older.
+  /// Starts again, because the server may have been restored from a backup, which no watch reports.
   void on_reconnected() override { begin(); }
 
   /// Waits until this worker is the oldest one, and watches only its predecessor meanwhile.
@@ -116,8 +116,8 @@ class sweeper_machine final : public task_machine {
 
   // ---- the claims of dead workers ----
 
-  /// Sets the watch first, so that no death goes unnoticed. Then it lists the claims before the workers, so a worker
-  /// that is missing from the listing is dead, not new.
+  /// Finds the claims of dead workers. The watch is set first, so that no death goes unnoticed. The claims are listed before
+  /// the workers, so a claim's worker that is missing from the listing is dead, not new.
   void find_orphans() {
     workers_changed_ = false;
     if (!std::exchange(watches_workers_, true)) {
@@ -252,8 +252,8 @@ class sweeper_machine final : public task_machine {
     if (unread_ == 0) on_dated();
   }
 
-  /// The delay counts from the creation of the znode. If its ctime is in the future, the task's age is unknown, and it
-  /// is due now.
+  /// Recomputes a due time that seems too late, from the ctime of the task's znode. If the ctime is in the future, the task's
+  /// age is unknown, and the task is due now.
   void date_late_task(const delay_name& task, const node& found) {
     const auto in_ms = [](duration span) -> std::int64_t { return span / std::chrono::milliseconds(1); };
     const auto stored = parse_number(found.data);  // earlier releases store none
@@ -264,7 +264,7 @@ class sweeper_machine final : public task_machine {
     if (ahead_ms >= reported_ms && !std::exchange(has_named_clock_, true)) name_wrong_clock(task, ahead_ms);
   }
 
-  /// This host's clock decides whether the leader's clock was wrong then or is wrong now.
+  /// Reports a wrong clock of the ZooKeeper leader. This host's clock decides whether it is wrong now, or was when the task failed.
   void name_wrong_clock(const delay_name& task, std::int64_t ahead_ms) {
     const auto host_ahead_ms = wall_clock_now(setup_->client).time_since_epoch().count() - leader_ms();
     const auto seconds = [](std::int64_t ms) { return std::to_string((ms + 500) / 1000) + " s"; };

@@ -34,7 +34,7 @@ void task_machine::store_failure(const failed_claim& one, const on_failure_store
     if (has_data) return store_failure(one, then, false);  // a byte quota never rejects an empty znode
     return_to_head(one, then);
   };
-  // No claim's name is used twice, so the deletion of the claim stops every earlier attempt.
+  // Claim names are never reused, so once the claim is deleted, any delayed copy of this transaction fails.
   send_write(commit{std::move(writes)}, late_copy::use_new_name(claim), on_written);
 }
 

@@ -70,8 +70,8 @@ class task_machine : public settled_machine {
 
   /// Identifies the current connection, or returns 0 if there is none.
   [[nodiscard]] std::uint64_t connection() const;
-  /// Returns true if connection() has returned `number` ever since. Otherwise the servers may have been restored from a backup,
-  /// and the head can have another content at the version that was read.
+  /// Whether the client is still on the connection `number`. After a reconnect, the servers may have been restored from a
+  /// backup, and the head can have other data at the version that was read.
   [[nodiscard]] bool is_still_on(std::uint64_t number) const { return number != 0 && number == connection(); }
 
   /// The error for a znode that is missing or has unexpected data.

@@ -90,7 +90,7 @@ void waiting_list_machine::on_stall_timeout() {
   change_turn(turn::late);
 }
 
-// A transaction deletes entries from back to front. This watch therefore fires before that of the predecessor, which saves a listing.
+// A transaction deletes entries from back to front, so this watch fires before the watch on the predecessor. That saves a listing.
 void waiting_list_machine::watch_entry() {
   if (std::exchange(watches_entry_, true)) return;
   ask(

@@ -39,8 +39,8 @@ class waiting_list_machine : public serving_machine {
   void watch_entry();
   /// Forgets the entry without deleting it, and returns its path.
   std::string forget_entry();
-  /// Reads an entry that another client has deleted, so that it no longer counts towards `max_ephemeral_bytes`. Call it next to
-  /// other reads, whose request it then shares.
+  /// Reads an entry that another client has deleted, so that our client stops counting it towards `max_ephemeral_bytes`. Call
+  /// this function next to other reads, so that they share one request.
   void confirm_deletion(const std::string& entry);
 
   static constexpr duration min_stall_timeout = std::chrono::milliseconds(500);
@@ -54,7 +54,7 @@ class waiting_list_machine : public serving_machine {
   virtual void on_predecessor_written() { read_waiting_list(); }
   void change_turn(turn next);
 
-  std::string entry_;  ///< Empty outside the waiting list.
+  std::string entry_;  ///< The path of this machine's entry, or empty if it is not in the waiting list.
   turn turn_ = turn::waiting;
   std::vector<std::string> waiting_list_;  ///< The names of the entries in order, as last listed.
   std::size_t position_ = 0;               ///< The index of this machine's entry in `waiting_list_`.
@@ -65,7 +65,7 @@ class waiting_list_machine : public serving_machine {
   void await_turn();
 
   std::string predecessor_;     // The entry that is watched.
-  std::uint64_t listings_ = 0;  // Only the latest listing counts.
+  std::uint64_t listings_ = 0;  // Numbers the listings, so that replies to older ones are ignored.
   tag timer_ = 0;
   bool is_joining_ = false;
   bool watches_entry_ = false;

@@ -107,7 +107,7 @@ void waiting_worker::on_collected(std::vector<claim_name> own) {
   step_done();
 }
 
-/// Replaces assignments by claims. The first claim has the token, and shows whether a retried transaction was applied.
+/// Replaces assignments by claims. The first claim provides the fencing token, and shows whether a retried transaction was applied.
 void waiting_worker::accept(const std::vector<claim_name>& own) {
   go_on("accepting");
   plan_claims();

@@ -256,7 +256,8 @@ result<void> work_queue::run(work_function<claimed_task> work, call_options wait
     if (!task->held()) continue;
     const auto end = recipes::call_work(client, work, *task);
     if (!task->held()) continue;
-    // The task must not be finished without the function's writes. If that call is still pending, it takes precedence.
+    // If the function has called finish() itself, do not finish the task here without its writes. A pending finish() takes
+    // precedence.
     if (task->link_->was_finish_called) {
       const bool says_why = end.thrown || end.said == work_outcome::stopped;
       const bool is_shutdown = says_why && loop.ended() && loop.outcome_of(end, *task) == work_outcome::stopped;

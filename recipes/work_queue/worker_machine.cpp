@@ -5,7 +5,7 @@
 namespace zkr::recipes::tasks {
 namespace {
 
-/// Chooses a worker's next step. Each claim then has a machine of its own.
+/// Chooses a worker's next step. Each task that the worker claims is then held by a separate machine.
 class worker_machine final : public waiting_worker {
  public:
   worker_machine(std::shared_ptr<const queue_setup> setup, std::shared_ptr<call_inbox> inbox)

@@ -45,7 +45,7 @@ void worker_registration::register_worker() {
               });
 }
 
-/// Without its znode a worker has no sweeper, so it must notice a deletion before its next claim fails.
+/// Watches the worker's own znode. The sweeper needs that znode, so the worker must notice a deletion even while it claims nothing.
 void worker_registration::watch_worker(const std::string& own) {
   if (own != worker_path_) return;
   const auto on_read = [this, own](settled<node> found) {
@@ -145,7 +145,7 @@ std::vector<claim_name> worker_registration::own_names(settled<child_list> taken
   return own;
 }
 
-/// The name of a claim includes its attempt, and that of an assignment does not.
+/// An unused claim's name already counts the current attempt, whereas an assignment's name does not.
 void worker_registration::give_up(const claim_name& unused) {
   end_attempt(
       {unused, {is_assignment(unused) ? after_failure::retry : after_failure::put_back, {}, false}, 0, worker_path_});
@@ -153,7 +153,7 @@ void worker_registration::give_up(const claim_name& unused) {
 
 void worker_registration::end_attempt(const failed_claim& one) {
   store_failure(one, [this, one](const std::optional<error>& problem, bool is_gone) {
-    // A delayed copy of an accept may have replaced it by a claim.
+    // A delayed transaction of this worker may have accepted the assignment, and so replaced it by a claim.
     if (is_gone && is_assignment(one.name)) suspect_strays();
     if (!is_gone && problem->code() != errc::no_node) after(pause_after_rejection, [this, one] { end_attempt(one); });
   });
@@ -183,7 +183,7 @@ void worker_registration::forget_session() {
   forget_worker();
 }
 
-/// The server may have been restored from a backup, and no watch reports that a znode has become older.
+/// Checks the worker's state again, because the server may have been restored from a backup, which no watch reports.
 void worker_registration::on_reconnected() {
   shared_->failures.restart_wait();
   suspect_strays();

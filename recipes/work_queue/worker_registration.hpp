@@ -20,8 +20,8 @@ class worker_registration : public waiting_list_machine {
   using waiting_list_machine::waiting_list_machine;
 
   void begin_step(std::string_view state);
-  /// Starts a step that registers the worker if it has calls but no znode, or one that clears its *strays* (see
-  /// clear_strays()). Returns false if neither is needed.
+  /// Starts a step that registers the worker if it has calls but no znode, or a step that deletes its unused entries,
+  /// assignments and claims. Returns false if neither is needed.
   [[nodiscard]] bool prepare();
   void repair_queue(const std::string& missing);
   /// Ends a step whose create was rejected.
@@ -42,7 +42,7 @@ class worker_registration : public waiting_list_machine {
 
   /// Does the sweeper's work once. `done` runs on the client's inner strand.
   void sweep(handler<void> done);
-  /// Recalls these assignments unless their workers accept them soon.
+  /// Returns the tasks of these assignments to the head, unless their workers accept them soon.
   void follow(const std::vector<assignment>& made);
 
   void forget_session() override;

@@ -75,8 +75,8 @@ std::optional<contender_status> find_holder(const lock_status& found, const brea
   return std::nullopt;
 }
 
-/// An acquisition of several permits checks only its newest znode for a break. Returns that znode if `holder` may be an
-/// older znode of the same acquisition.
+/// Returns the newest permit znode of `holder`'s acquisition if `holder` may be an older znode of it. An acquisition of
+/// several permits notices `zkr break` only at its newest znode.
 std::optional<std::string> newer_permit(const lock_status& found, const contender_status& holder) {
   std::optional<std::string> newest;
   for (const auto& one : found.contenders) {
@@ -103,14 +103,15 @@ int occupy(client& with, const contender_status& holder, duration lease, signal_
   instead.create(holder.path, detail::with_mark(""), create_options{.mode = create_mode::ephemeral});
   if (const auto taken = with.commit(std::move(instead)); !taken) {
     print_error(taken.error());
-    // The write may have been applied, and then our session has to outlast the lease.
+    // The transaction may have been applied. Exit without closing the session, so that our znode outlasts the holder's
+    // lease.
     std::_Exit(final_status(exit_status::failure));
   }
   const auto until = deadline_after(boot_clock::now(), lease);
   print_message("{} is taken from {}; it becomes free in {}", path, holder_name(holder.path, holder.node),
                 format_duration(lease));
   while (boot_clock::now() < until) {
-    // The session must outlast the lease here too.
+    // After a signal, exit without closing the session, so that our znode outlasts the holder's lease.
     if (is_interrupted(signals, until - boot_clock::now())) std::_Exit(final_status(exit_status::failure));
   }
   return exit_status::ok;
@@ -145,7 +146,7 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
   const auto path = printable(given.path);
   const auto name = holder_name(holder->path, holder->node);
 
-  if (found->reservation) {  // It is deleted like a directory, after its steps have been broken.
+  if (found->reservation) {  // Break the reservation's running steps, and then delete it like a directory.
     if (given.lease) print_message("warning: --lease has no effect on a reservation");
     const auto removed = tree_removal(settings, *with, true).remove(holder->path);
     if (!removed && removed.error().code() != errc::no_node) return print_error(removed.error());
@@ -175,7 +176,8 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
           "name the epoch znode with --epoch-path, or stop the owner's process",
           path, printable(request.epoch_path));
     }
-    // The leader wrote its epoch in the same transaction. An earlier break may have written it since.
+    // The leader wrote the epoch znode in the transaction that created its own znode. An earlier `zkr break` may have
+    // written the epoch znode since.
     const auto elected = holder->node.stat.czxid;
     if (epoch->mzxid < elected ||
         (epoch->mzxid != elected && request.epoch_path != recipes::default_epoch_path(given.path))) {

@@ -11,14 +11,14 @@
 // What `zkr break` and `zkr rm -r` share to run the procedure of kit/lock_break.hpp.
 namespace zkr::cli {
 
-/// Each server lowers this session timeout to its maximum.
+/// The session timeout to request in order to learn a server's maximum, to which the server lowers it.
 inline constexpr duration longest_session_request = std::chrono::hours(24);
 
 /// Finds out the longest session timeout that any of the servers allows, with a session on each.
 class session_limit {
  public:
   session_limit(const connection_settings& settings, const client& with);
-  /// The limit grows as servers answer.
+  /// Returns the longest session timeout so far. The value grows as more servers respond.
   [[nodiscard]] duration known();
 
  private:

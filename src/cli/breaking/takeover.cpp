@@ -27,14 +27,15 @@ using recipes::partitions::group_paths;
 
 /// The data of the znodes with which the command holds a lock.
 constexpr const char* remover_id = "zkr rm";
-/// If a waiter's predecessor was first in the queue, the waiter takes the lock without listing the queue again. With
-/// two blockers ahead of it, a waiter always lists the queue again.
+/// Blockers are contender znodes that this client adds to a queue, so that later contenders never get the lock. Two are
+/// needed. A waiter whose predecessor was first in the queue takes the lock without listing the queue again, whereas a
+/// waiter behind two blockers always lists it again.
 constexpr std::ptrdiff_t blockers_per_queue = 2;
 /// The number of successive leaders of a claim election that are asked to step down. The next leader's znode is
 /// replaced.
 constexpr int most_leaders_asked = 2;
 
-/// zkrecipes and Curator give every contender such a name.
+/// Whether the name has the prefix that zkrecipes and Curator give to every contender.
 bool has_protected_name(std::string_view path) { return node_name(path).starts_with("_c_"); }
 
 /// Whether `znode` belongs to a zkr that runs this process as its command, at any depth.
@@ -55,13 +56,15 @@ std::string_view exclusive_pattern_beside(std::string_view other) {
                                                                          : recipes::mutex_pattern;
 }
 
-/// A contender of kazoo or of another protocol counts in every queue of its directory.
+/// Whether the contender `path` belongs to the queue with the name pattern `kind`. A contender of kazoo or of another
+/// protocol belongs to every queue of its directory.
 bool counts_in_queue(std::string_view path, std::string_view kind) {
   if (has_pattern(path, kind)) return true;
   return kind == recipes::latch_pattern ? !has_lock_pattern(path) : !has_election_pattern(path);
 }
 
-/// Whether an own pattern (see with_own_patterns) makes the election and the lock in one directory wait for each other.
+/// Whether the election and the lock in one directory wait for each other, because contenders of both have the same custom
+/// name pattern (--own-pattern).
 bool form_one_queue(const std::vector<std::string>& names) {
   for (const auto& pattern : with_own_patterns({}, names)) {
     auto matching = names;
@@ -73,7 +76,8 @@ bool form_one_queue(const std::vector<std::string>& names) {
   return false;
 }
 
-/// Blockers copy the first own pattern in their queue, so that the client that uses this pattern waits for them too.
+/// Returns the name suffix for this client's blocking contenders. It includes the first custom pattern (--own-pattern) in
+/// the queue, so that the client that uses that pattern waits for them too.
 std::string blocker_suffix(const std::vector<std::string>& queue, std::string_view kind) {
   for (const auto& one : queue) {
     for (const auto recipe_pattern : {recipes::mutex_pattern, recipes::latch_pattern}) {
@@ -84,13 +88,13 @@ std::string blocker_suffix(const std::vector<std::string>& queue, std::string_vi
   return std::string(kind);
 }
 
-/// Returns how many contenders at the front of a queue must not be deleted. The next waiter takes the lock without listing
-/// the queue again, unless it is a ranked candidate.
+/// Returns how many contenders at the front of a queue must not be deleted: the holders, and usually the first waiter. That
+/// waiter would take the lock without listing the queue again, unless it is a candidate with a priority.
 std::size_t count_staying(const std::vector<std::string>& queue, std::size_t holders) {
   return recipes::priority_in(node_name(queue[holders])) ? holders : holders + 1;
 }
 
-/// The holder of a permit is in `<path>/leases`, and the queue for permits is `<path>/locks`.
+/// Maps `<path>/leases`, where a semaphore's holders are, to the semaphore's `<path>`. Other paths are unchanged.
 std::string_view without_leases(std::string_view lock) {
   return node_name(lock) == recipes::semaphore_layout::leases ? parent_path(lock) : lock;
 }
@@ -139,8 +143,10 @@ result<bool> takeover::advance(const scanned_tree& tree) {
     }
   }
   for (auto& [directory, kinds] : queues) {
-    if (kinds.size() > 1) kinds.erase(recipes::kazoo_lock_pattern);  // its contenders count in the other queues
-    if (kinds.contains(recipes::writer_pattern)) kinds.erase(recipes::mutex_pattern);  // they wait for each other
+    // Contenders of kazoo count as members of the directory's other queues.
+    if (kinds.size() > 1) kinds.erase(recipes::kazoo_lock_pattern);
+    // Writers and mutex contenders wait for each other, so they form one queue.
+    if (kinds.contains(recipes::writer_pattern)) kinds.erase(recipes::mutex_pattern);
     if (!has_ended() && !given_up_.contains(directory)) take_queues(directory, kinds, root);
   }
   // Only the following steps disturb other clients.
@@ -200,8 +206,8 @@ void takeover::take_queue(const std::string& directory, std::string_view kind, c
     take_contender(directory, {.path = root}, std::move(ahead), holders);
     return;
   }
-  // The first contender in a semaphore's queue is asked too, because it looks like the holder of a mutex. It then takes
-  // a permit.
+  // The first contender in a semaphore's queue is asked to release too, because it looks like the holder of a mutex. That
+  // contender then takes a permit.
   for (std::size_t i = 0; i < holders; ++i) {
     // The reservation has expired, or is newer than the scan, or this command runs in one of its steps.
     if (recipes::is_reservation(ahead[i])) {
@@ -218,7 +224,8 @@ void takeover::take_queue(const std::string& directory, std::string_view kind, c
   if (blocked == errc::ok && ahead.size() > holders) blocked_queues_.emplace_back(std::move(ahead), holders);
 }
 
-/// For a tree that is one contender's znode. The lock stays, so its other contenders are left alone.
+/// Handles the case that the tree to delete is a single contender's znode. The lock stays, so its other contenders are left
+/// alone.
 void takeover::take_contender(const std::string& directory, detail::break_request contender,
                               std::vector<std::string> queue, std::size_t holders) {
   const auto position = static_cast<std::size_t>(std::find(queue.begin(), queue.end(), contender.path) - queue.begin());
@@ -238,10 +245,10 @@ void takeover::take_contender(const std::string& directory, detail::break_reques
   }
 }
 
-/// Adds blockers to the queue, so that no later contender gets the lock.
+/// Adds contender znodes of this client (blockers) to the queue, so that no later contender gets the lock.
 errc takeover::add_blockers(const std::string& directory, std::string_view recipe_pattern,
                             const std::vector<std::string>& queue) {
-  // Blockers that this client may not delete would keep it from deleting the tree.
+  // Test whether this client may delete its own blocker znodes. Blockers that stay would prevent the deletion of the tree.
   const auto trial = join_path(directory, blocker_prefix_ + "trial");
   transaction writes;
   writes.create(trial).remove(trial);
@@ -257,7 +264,8 @@ errc takeover::add_blockers(const std::string& directory, std::string_view recip
   return code_of(added);
 }
 
-/// A lock that this client may not hold can be deleted only if one break leaves it free, and only together with the whole tree.
+/// Records a lock that this client lacks the permission to hold. Such a lock can be deleted only if it is free after one
+/// holder has released it, and only together with the whole tree.
 /// @param kind  The name pattern of the queue, or "" for a claim election.
 void takeover::leave_open(const std::string& lock, std::string_view kind, bool has_waiters) {
   const bool is_first_holder = open_locks_.emplace(lock, kind).second;
@@ -265,7 +273,8 @@ void takeover::leave_open(const std::string& lock, std::string_view kind, bool h
   fail(cannot_hold_back(lock, kind.empty() ? "its parent" : "its path"));
 }
 
-/// Deletes the waiters that are certain to list the queue again. They join it behind the blockers, and never get the lock.
+/// Deletes the znodes of the waiters that are certain to list the queue again. These waiters rejoin the queue after this
+/// client's znodes, and so never get the lock.
 void takeover::send_back_waiters() {
   for (const auto& [ahead, holders] : std::exchange(blocked_queues_, {}))
     delete_waiters(ahead, holders, count_staying(ahead, holders));
@@ -287,7 +296,8 @@ void takeover::delete_waiters(const std::vector<std::string>& ahead, std::size_t
 // ---- claim elections ------------------------------------------------------------------------------------------------
 
 void takeover::take_claims(const scanned_tree& tree) {
-  // A claim writes its znode once, and the epoch znode, in the transaction that creates it.
+  // A claim election is recognized by the transaction that creates the leader's znode (the claim). That transaction also
+  // writes the claim once, and writes the epoch znode.
   std::map<std::int64_t, std::string> by_czxid;
   for (const auto& [path, stat] : tree.ephemerals) {
     if (stat.ephemeral_owner != session_ && stat.version != 0 && !may_be_contender(path)) by_czxid[stat.czxid] = path;
@@ -323,7 +333,8 @@ void takeover::take_claims(const scanned_tree& tree) {
       has_replaced = replace_claim(claim, epoch) || has_replaced;
       continue;
     }
-    // The followers read before they claim, so this create wins the race unless they are closer to the servers.
+    // Create the claim znode as soon as the leader has deleted it. The other candidates read before they create, so this
+    // create wins the race unless they are closer to the servers.
     auto occupy = [on = on_, path = claim, over = over_.get_token()](const watch_event& event) mutable {
       if (event.type != watch_event_type::removed || over.stop_requested()) return;
       on.async_create(path, remover_id, create_options{.mode = create_mode::ephemeral}, {});
@@ -335,15 +346,15 @@ void takeover::take_claims(const scanned_tree& tree) {
   if (has_replaced) outlast_leases();
 }
 
-/// Tries the permission in a transaction that always fails.
+/// Whether this client may replace the leader's znode `claim`. The test is a transaction that always fails.
 bool takeover::may_occupy(const std::string& claim) {
   transaction trial;
   trial.create(claim).remove(claim).check(claim);
   return code_of(in_time(on_.commit(std::move(trial)))) != errc::no_auth;
 }
 
-/// Takes the leader's place in one transaction, which leaves the followers no gap. The new znode belongs to a session with the
-/// longest timeout, so it outlasts the leader's lease even if this process is killed.
+/// Replaces the leader's znode in one transaction, so that no other candidate can lead in between. The new znode belongs to
+/// a session with the longest timeout, so it outlasts the leader's lease even if this process is killed.
 ///
 /// @return True if the transaction may have been applied.
 bool takeover::replace_claim(const std::string& claim, const std::string& epoch_path) {
@@ -386,7 +397,8 @@ void takeover::outlast_leases() {
                   format_duration(occupant_->session().timeout));
     with_.close();
     std::fflush(stdout);
-    // Closing the occupant's session would let a follower lead during the lease.
+    // Exit without closing the session of `occupant_`. Closing it would let another candidate lead during the old leader's
+    // lease.
     std::_Exit(final_status(exit_status::failure));
   }
 }
@@ -411,8 +423,8 @@ void takeover::take_partitions(const scanned_tree& tree) {
   }
 }
 
-/// A member without a plan releases its partitions and can claim none. No planner writes new plans, because this client
-/// holds the planners' election by now.
+/// Makes the members of a partition group release their partitions, by deleting their plans. A member without a plan can
+/// claim no partition. No planner writes new plans, because this client holds the planners' election by now.
 void takeover::empty_group(const std::string& group) {
   const auto plans = in_time(on_.children(join_path(group, group_paths::plan)));
   std::optional<error> denied;
@@ -442,7 +454,7 @@ void takeover::empty_group(const std::string& group) {
   while (const auto owner = find_owner()) {
     if (is_interrupted(signals_, std::chrono::milliseconds(100))) stop_.request_stop();
     if (has_ended()) return;
-    // This is as long as a break waits.
+    // Give up after 2.2 times the longest session timeout, which is as long as `zkr break` waits.
     if (boot_clock::now() - began > limit.known() * 22 / 10)
       return fail(still_held(group, "a member", *owner + " has not been released"));
   }
@@ -464,9 +476,11 @@ bool takeover::can_ask(const std::string& lock, const std::string& holder) {
   return false;
 }
 
-/// This command would be killed if it took a lock under which it runs. So it deletes that lock only if no other process uses it.
+/// Handles a lock whose holder runs this process as its COMMAND. Taking that lock would kill this process, so the lock is
+/// deleted only if no other process uses it.
 void takeover::leave_own_lock(const std::string& lock, const std::string& holder) {
-  // Other steps wait below a reservation, and the waiters for its lock wait beside it.
+  // If the lock is a reservation, there are two queues: its steps wait among its children, and other contenders among its
+  // siblings.
   std::vector<std::string> queues{lock};
   if (recipes::is_reservation(lock)) queues.emplace_back(parent_path(lock));
   for (const auto& queue : queues) {
@@ -493,7 +507,8 @@ void takeover::ask(const std::string& lock, detail::break_request request) {
   locks_.push_back(lock);
 }
 
-/// A standby that a pause holds back would not answer a break. It cannot lead while the record of that pause exists.
+/// Deletes the znode of the candidate `first` if `zkr pause` keeps it from leading. Such a candidate would not respond to a
+/// request to step down, and cannot lead while the pause's record exists.
 ///
 /// @return False if `first` may lead.
 bool takeover::delete_held_standby(const std::string& election, const std::string& first) {

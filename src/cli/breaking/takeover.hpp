@@ -81,7 +81,8 @@ class takeover {
   void leave_own_lock(const std::string& lock, const std::string& holder);
   void refuse(errc code, const std::string& lock, const std::string& name, std::string_view reason);
   void fail(error why);
-  /// Passes a reply on, and fails if --timeout has run out. The next round retries a request after most other errors.
+  /// Returns `reply`, and records a failure if --timeout has run out. After most other errors, the next round retries the
+  /// request.
   template <typename T>
   result<T> in_time(result<T> reply) {
     if (settings_.timeout && code_of(reply) == errc::timed_out) fail(reply.error());
@@ -98,18 +99,19 @@ class takeover {
   operations on_;
   signal_source& signals_;
   std::stop_source stop_;
-  std::stop_source over_;  // ends the watches that wait for the end of a claim
+  std::stop_source over_;  // Cancels the watches that wait for a leader to delete its claim znode.
   const std::int64_t session_;
   const std::string blocker_prefix_;
-  std::optional<client> occupant_;            // owns the znodes that have replaced claims
-  std::map<std::string, int> leaders_asked_;  // by the path of the claim
+  std::optional<client> occupant_;  // Its session owns the znodes that replace those of claim elections' leaders.
+  // How many leaders were asked to step down, by the path of the claim znode.
+  std::map<std::string, int> leaders_asked_;
 
   // A lock is identified by a path: the directory of its holders, the znode of its claim, or its partition group.
   std::set<std::string, std::less<>> given_up_;  // the locks that are deleted without being taken
   std::set<std::string, std::less<>> groups_;    // the partition groups that have been found
   std::vector<detail::break_request> requests_;
   std::vector<std::string> locks_;  // the lock of each entry in `requests_`
-  /// The contenders before the blockers of a queue, and how many of them are holders.
+  /// For each queue, the contenders ahead of this client's own znodes, and how many of these contenders are holders.
   std::vector<std::pair<std::vector<std::string>, std::size_t>> blocked_queues_;
   std::set<std::pair<std::string, std::string>> open_locks_;            // each lock with the name pattern of its queue
   std::map<std::string, std::optional<recipes::pause_record>> pauses_;  // of each directory, as last listed

@@ -49,15 +49,16 @@ class delete_permission_check {
   std::optional<duration> timeout_;
   std::vector<std::string> unread_;
   request_window window_;
-  /// The parents whose ACL is not open. Those with equal ACLs share a number, and one with an unreadable ACL has its own.
+  /// Maps each parent whose ACL is not open to a group number. Parents with equal ACLs share a number. A parent with an
+  /// unreadable ACL has a number of its own.
   std::map<std::string, std::size_t, std::less<>> groups_;
   std::map<std::string, std::size_t> group_of_acl_;
 };
 
 using recipes::partitions::group_paths;
 
-/// Whether a takeover may get the owner to delete this znode: a contender, the claim of an election, which is written
-/// once after its creation, or the claim of a partition.
+/// Whether the owner may delete this znode when `takeover` asks it to. That holds for a contender, for a partition's claim,
+/// and for the leader's znode of a claim election, which is written once after its creation.
 bool may_be_given_up(const scanned_tree& tree, const std::string& path) {
   const auto found = tree.ephemerals.find(path);
   return found != tree.ephemerals.end() &&
@@ -122,7 +123,8 @@ void delete_permission_check::read_acl(std::string path) {
   on_.async_get_acl(std::move(path), window_.then<node_acl>(std::move(take)), window_.wait());
 }
 
-// A failed transaction costs the servers a write. So the function tries one child for each group of parents.
+// Test the DELETE permission on only one child for each group of parents with equal ACLs, because each test is a failed
+// transaction, which costs the servers a write.
 result<void> delete_permission_check::finish(const scanned_tree& tree, bool skips_holders) {
   read_acls();
   if (auto read = window_.finish(); !read) return read;
@@ -171,7 +173,7 @@ result<scanned_tree> scan_tree(const operations& on, std::optional<duration> tim
   return tree;
 }
 
-/// Fails if a process relies on a znode of the tree, and a takeover cannot make it give that znode up.
+/// Fails if a process relies on a znode of the tree, and `takeover` cannot make the process release that znode.
 /// @return The expired reservations.
 result<znode_versions> check_not_in_use(const operations& on, const connection_settings& settings,
                                         const scanned_tree& tree) {
@@ -205,7 +207,8 @@ result<bool> delete_scanned(znode_deleter& deleter, const scanned_tree& tree, st
   for (auto one = tree.znodes.rbegin(); one != tree.znodes.rend(); ++one) {
     (at_once || in_use.contains(one->path) ? last : bulk).emplace_back(one->path);
   }
-  // If this takes several transactions, delete the waiters before the blockers that hold them back.
+  // If the deletion takes several transactions, delete a lock's waiters before this client's own znodes, which keep the
+  // waiters from getting the lock.
   std::stable_partition(last.begin(), last.end(), [&](std::string_view path) {
     const auto found = tree.ephemerals.find(path);
     return found != tree.ephemerals.end() && found->second.ephemeral_owner != own_session;
@@ -233,7 +236,8 @@ result<void> tree_removal::remove(const std::string& root) {
   auto removed = remove_in_rounds(root);
   if (removed) return removed;
   const auto& why = removed.error();
-  is_server_silent_ = why.code() == errc::timed_out && why.operation() != "break";  // a break times out on a holder
+  // A timeout of the operation "break" means that a holder, not the server, is silent.
+  is_server_silent_ = why.code() == errc::timed_out && why.operation() != "break";
   error own(why.code(), "remove_tree", why.path().empty() ? root : why.path(), why.detail());
   if (why.sent()) own.set_sent(why.outcome());
   return own;
@@ -242,7 +246,8 @@ result<void> tree_removal::remove(const std::string& root) {
 /// A round deletes only the znodes that its scan has seen, so it never deletes a holder that arrived later.
 result<void> tree_removal::remove_in_rounds(const std::string& root) {
   const auto on = with_.pinned();  // the znodes with which the command holds a lock end with this session
-  // The first breaks and deletions take as long as the holders and the tree's size require. Later ones count towards --timeout.
+  // The first rounds and deletions have no time limit, because their duration depends on the holders and on the tree's size.
+  // Later rounds count towards --timeout.
   constexpr int untimed_rounds = 32;
   constexpr int untimed_deletions = 3;
   int deletions = 0;
@@ -264,9 +269,9 @@ result<void> tree_removal::remove_in_rounds(const std::string& root) {
       if (!has_acted) locks->warn_of_others(*tree);
     }
     if (!has_acted) {
-      // A contender that comes after the scan makes the deletion fail. If this client may not hold that lock, the
-      // command can then only give up, so the tree should still be whole. Later deletions go piece by piece, so that
-      // they make progress against a concurrent writer.
+      // A contender that joins after the scan makes the deletion fail. If this client lacks the permission to hold that
+      // lock, the command must then give up, and should leave the tree whole. Later deletions proceed piece by piece, so
+      // that they make progress against a concurrent writer.
       using grouping = znode_deleter::grouping;
       const bool is_open = locks && locks->has_open_locks();
       const bool at_once = is_open ? tree->fits_one_transaction(grouping::together)

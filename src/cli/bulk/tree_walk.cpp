@@ -46,7 +46,7 @@ class tree_walker {
     }
   }
 
-  /// Reads as many znodes as are unlikely to make the server build a large reply.
+  /// Reads the data of znodes in batches, which are small enough that a large reply is unlikely.
   void read_batches() {
     std::vector<std::string> deferred;
     for (std::size_t count = 0; count < most_reads && !todo_.empty();) {
@@ -96,7 +96,7 @@ class tree_walker {
   std::vector<std::string> todo_;
   request_window window_;
   recipes::read_budget budget_;
-  std::size_t visited_ = 0;  ///< In this round.
+  std::size_t visited_ = 0;  ///< The number of znodes visited in this round.
   std::size_t visited_bytes_ = 0;
 };
 

@@ -20,8 +20,8 @@ struct tree_visitor {
   /// So the walk reads znodes in batches while their average size is at most this. Otherwise it lists each znode's
   /// children.
   std::size_t small_bytes = 128;
-  /// A znode with children needs a second round trip after its data is read. So if at most this many znodes are due,
-  /// the walk lists their children directly.
+  /// If at most this many znodes are waiting to be visited, the walk lists their children directly. Reading the data first
+  /// would cost a second round trip for each znode with children.
   std::size_t most_listed = 200;
   bool skips_oversized = false;  ///< A reply that is too large counts as unread, as a denied one does.
 };

@@ -11,7 +11,8 @@
 // of its schemes and superusers, and changes nothing. Each trial costs the servers a write.
 namespace zkr::cli {
 
-/// Deletes a znode and then checks that it exists. A server checks the permission before the znode's children.
+/// Returns a transaction that tests the DELETE permission and always fails: it deletes the znode and then checks that it
+/// exists. A server checks the permission before it checks for children.
 [[nodiscard]] transaction deletion_trial(std::string_view path);
 
 /// Whether the server has denied one of the first `operations` operations of a trial.

@@ -65,7 +65,7 @@ int check_own_access(operations& client, std::string_view origin, const acl_list
                      "the identities that zkr whoami prints",
                      origin, permission_letters(use.needed));
   }
-  // Any other error is not about the ACL, and the command reports it.
+  // Ignore any other error that the server returns. It does not concern the ACL, and the command reports it later.
   return is_unanswered(failure) ? print_error(failure) : exit_status::ok;
 }
 
@@ -108,7 +108,7 @@ void warn_of_open_znodes(operations& client, const acl_list& acl, const std::vec
 /// The ACL that new znodes can inherit from their nearest existing ancestor.
 struct inheritance {
   std::string from;
-  /// The permissions that `from` gives to everyone, or all if it does not protect its children.
+  /// The permissions that the ancestor `from` gives to everyone. All bits are set if it does not protect its children.
   std::int32_t public_perms = 0;
   std::optional<acl_list> acl = {};
   std::string obstacle = {};  ///< Why there is no `acl`.

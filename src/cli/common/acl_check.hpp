@@ -21,9 +21,10 @@ struct acl_use {
   std::string directory;
   /// The permissions that the ACL must give to this client.
   std::int32_t needed = usual_permissions;
-  /// The znodes whose ACLs the protection depends on. If they exist already, they keep the ACL that they have.
+  /// The znodes whose ACLs must also be strict for the recipe to be protected. An existing znode keeps its ACL.
   std::vector<std::string> relied_on = {};
-  /// Whether all readers of an existing `directory` must be able to read the new znodes, so that ZKR_DEFAULT_ACL cannot apply.
+  /// Whether everyone who can read an existing `directory` must be able to read the new znodes. If so, ZKR_DEFAULT_ACL does
+  /// not apply.
   bool keeps_readers = false;
 };
 
@@ -37,8 +38,8 @@ struct acl_use {
 /// Whether ZKR_DEFAULT_ACL is the open ACL, or the client has neither that setting nor credentials.
 [[nodiscard]] bool defaults_to_open_acl(const connection_settings& with);
 
-/// Like connect_or_print_error(). A client may create its chroot with the ACL while it connects, which is before
-/// choose_acl() runs. This client does so only if the ACL gives it `usual_permissions`.
+/// Like connect_or_print_error(), but creates a missing chroot only if the ACL gives this client `usual_permissions`. The
+/// check is needed because the client creates the chroot while it connects, before choose_acl() runs.
 [[nodiscard]] std::optional<client> connect_for_acl(const connection_settings& with);
 
 }  // namespace zkr::cli

@@ -9,7 +9,7 @@
 namespace zkr::cli {
 namespace {
 
-/// CLI::Option has no field for this flag.
+/// Returns the options that were passed to allow_empty(). CLI::Option has no field for this flag.
 std::vector<const CLI::Option*>& options_with_empty_values() {
   static std::vector<const CLI::Option*> all;
   return all;

@@ -55,7 +55,7 @@ template <typename Integer>
 CLI::Option* add_integer(CLI::App& app, const std::string& name, Integer& into, const std::string& meaning) {
   return read_as_decimal(app.add_option(name, into, meaning))->type_name("N");
 }
-/// The same for an integer from `least` to `most`.
+/// Adds an option or a positional argument whose value is an integer from `least` to `most`.
 template <typename Integer>
 CLI::Option* add_integer(CLI::App& app, const std::string& name, Integer& into, std::int64_t least, std::int64_t most,
                          const std::string& meaning) {
@@ -95,7 +95,7 @@ enum class zero { allowed, refused };
 /// An option that takes a duration with its unit.
 CLI::Option* add_duration(CLI::App& app, const std::string& name, std::function<void(duration)> take,
                           const std::string& meaning, zero what_of_zero = zero::refused);
-/// The same for an option that only stores its value.
+/// Adds an option that stores a duration in `into`.
 template <typename Duration>
 CLI::Option* add_duration(CLI::App& app, const std::string& name, Duration* into, const std::string& meaning,
                           zero what_of_zero = zero::refused) {

@@ -30,7 +30,7 @@ class verbose_observer final : public observer {
   static void print(std::string_view line) { print_message("{}", printable(line)); }
 };
 
-/// An invalid list is not an error yet, because some commands never use it.
+/// Validates the list in `with.servers`. An invalid list is not an error yet, because some commands never use it.
 void take_server_list(connection_settings& with) {
   const client_options given{.hosts = std::exchange(with.servers, {})};
   if (const auto valid = given.validate(); !valid) {
@@ -61,8 +61,8 @@ int take_uri(connection_settings& with) {
   take_server_list(with);
   if (!with.tls) with.tls = std::move(all->tls);
   if (!with.kerberos) with.kerberos = std::move(all->kerberos);
-  // Only the commands that hold a lock, leadership or a registration use these, because a session file cannot serve two
-  // clients.
+  // Move the crash options out of the general client options, because a session file cannot serve two clients. Only the
+  // commands that hold a lock, leadership or a registration use these options.
   all->close_on_crash = false;
   const auto delay = std::exchange(all->close_on_crash_delay, {});
   if (!with.crash_delay) with.crash_delay = delay;
@@ -91,7 +91,8 @@ client_options make_client_options(const connection_settings& with) {
     options.auth.push_back({one.substr(0, colon), one.substr(colon + 1)});
   }
   if (with.verbose) options.observer = std::make_shared<verbose_observer>();
-  if (options.default_acl.empty()) {  // choose_acl() may demand an ACL later, which is too late for a chroot.
+  // choose_acl() may reject the open ACL, but only after the client has created a missing chroot with it.
+  if (options.default_acl.empty()) {
     if (detail::has_credentials(options)) options.chroot = missing_chroot::fail;
     options.default_acl = open_acl();
   }

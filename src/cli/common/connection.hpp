@@ -32,7 +32,7 @@ struct connection_settings {
   acl_list chroot_acl;                  ///< The value of --acl, for a chroot that the command creates.
   bool has_named_servers = false;       ///< `servers` is not the default.
   bool has_typed_tls = false;           ///< The command line has a TLS option or a file of defaults, and TLS is on.
-  // See identity.hpp:
+  // The settings for TLS and authentication (see identity.hpp).
   std::optional<tls_options> tls;
   std::optional<login_options> login;
   std::optional<kerberos_options> kerberos;
@@ -70,7 +70,7 @@ struct connect_outcome {
 
 /// Connects a client that can write znodes of any size.
 [[nodiscard]] connect_outcome connect_without_size_limit(const connection_settings& with);
-/// The same, but prints the reason on standard error if it fails.
+/// Like connect_without_size_limit(), but prints the reason on standard error if it fails.
 [[nodiscard]] std::optional<client> connect_for_trees(const connection_settings& with);
 
 /// Records that the user authenticates by this option, such as --login. Call it before this process starts threads.
@@ -82,7 +82,7 @@ void note_identity_option(std::string option);
 /// Prints one line about a failure, followed by `advice` on what to do. After `no_auth`, it adds permission_advice(),
 /// which the error's own detail must therefore leave out. @return exit_status::failure.
 int print_error(const error& why, std::string_view advice = {});
-/// The same for a failed connection attempt, with advice on what to check.
+/// Like print_error(), for a failed connection attempt. It adds advice on what to check.
 int print_connect_error(const error& why, const connection_settings& with, std::string_view last_attempt = {});
 int print_connect_error(const connect_outcome& failed, const connection_settings& with);
 
@@ -91,7 +91,7 @@ class background_connect {
  public:
   /// `when_done` is set as soon as `take()` has a result. It must outlive this object.
   background_connect(client_options options, call_options wait, const wakeup& when_done);
-  /// The same with a function that connects.
+  /// Connects by calling `connect`, and then sets `when_done`.
   background_connect(unique_function<connect_outcome()> connect, const wakeup& when_done);
 
   [[nodiscard]] std::optional<connect_outcome> take();

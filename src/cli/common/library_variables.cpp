@@ -36,7 +36,7 @@ bool is_in_uri(const connection_settings& with, const std::string& option) {
 bool has_own_value(const connection_settings& with, const std::string& option) {
   if (option == "session_timeout" && with.session_timeout) return true;
   if (option == "session_file" && !with.session_file.empty()) return true;
-  if (option == "tls_ca_folder" && with.tls) {  // It must not add to the CAs of --cacert.
+  if (option == "tls_ca_folder" && with.tls) {  // ZKR_TLS_CA_FOLDER must not add to the CAs of --cacert.
     const auto trusted = with.tls->ca_file + with.tls->ca_folder;
     if (!trusted.empty() && trusted != variable_text("ZKR_TLS_CA_FILE")) return true;
   }
@@ -74,7 +74,7 @@ int take_library_variables(connection_settings& with) {
     taken.push_back(name);
   }
   if (taken.empty()) return exit_status::ok;
-  // Only the commands that hold a lock, leadership or a registration use these, as after take_uri().
+  // As in take_uri(), turn this option off. Only the commands that hold a lock, leadership or a registration use it.
   options.close_on_crash = false;
   if (const auto valid = options.validate(); !valid && before.validate().has_value())
     return exit_with(exit_status::usage, "{}: {}", fmt::to_string(fmt::join(taken, ", ")),

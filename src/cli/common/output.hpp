@@ -10,7 +10,7 @@ namespace zkr::cli {
 
 /// Makes every write to platform::error_stream() succeed, so that a closed terminal or a full disk never ends the tool.
 void let_errors_be_lost();
-/// Also drops the messages that a stalled reader of `stderr` does not take, so that it cannot block an event loop.
+/// Makes writes to `stderr` drop a message if the reader is stalled, so that the reader cannot block an event loop.
 void limit_waits_for_stderr() noexcept;
 
 /// Waits while the reader of standard output is stalled.

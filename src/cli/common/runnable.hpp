@@ -8,7 +8,7 @@ namespace zkr::cli {
 /// early, so that the error does not come after hours of waiting. @return exit_status::ok, cannot_run or
 /// no_such_command.
 int check_runnable(const std::string& program);
-/// The same check without a message.
+/// Like check_runnable(), but prints no message.
 [[nodiscard]] bool is_runnable(const std::string& program);
 
 /// Converts a wait status as a shell does: to the exit status, or to 128 plus the number of the terminating signal.

@@ -133,7 +133,8 @@ bool stop_group(int signal) noexcept {
   let_through(signal);
   sigset_t pending;
   sigpending(&pending);
-  // If another process of the group has asked for the terminal since, the kernel has discarded SIGCONT.
+  // A pending SIGTTIN or SIGTTOU counts too. The kernel discards SIGCONT if another process of the group has since tried to
+  // use the terminal.
   return std::ranges::any_of(std::array{SIGCONT, SIGTTIN, SIGTTOU},
                              [&pending](int number) { return sigismember(&pending, number) == 1; });
 }
@@ -181,7 +182,7 @@ signal_source::signal_source(activity doing) {
 std::optional<int> signal_source::read() noexcept {
   signalfd_siginfo info{};
   if (::read(fd_.get(), &info, sizeof info) != static_cast<ssize_t>(sizeof info)) return std::nullopt;
-  // An outer zkr forwards Ctrl-C as an ordinary signal.
+  // A zkr that runs this process (it sets ZKR_NODE) forwards Ctrl-C as an ordinary SIGINT, which also counts as typed.
   typed_ = info.ssi_code == SI_KERNEL || (info.ssi_signo == SIGINT && std::getenv("ZKR_NODE") != nullptr);
   if (typed_ && info.ssi_signo == SIGINT) has_read_ctrl_c = true;
   return static_cast<int>(info.ssi_signo);

@@ -13,14 +13,14 @@ namespace zkr::cli {
 /// What a signal means to the tool. signals.cpp has the table.
 enum class signal_role {
   stop,            ///< The tool cleans up and exits.
-  stop_or_reload,  ///< The same, unless the tool forwards it to a command that survives it.
+  stop_or_reload,  ///< Like `stop`, unless the tool forwards the signal to a command that survives it.
   other,
 };
 [[nodiscard]] signal_role role_of(int signal) noexcept;
 /// Whether a signal may ask a process to exit.
 [[nodiscard]] inline bool is_termination_request(int signal) noexcept { return role_of(signal) != signal_role::other; }
-/// A command has survived a signal if it still runs this much later. Its exit status does not tell, because a handler
-/// that abandons the work often exits with 0.
+/// A command counts as having survived a signal if it still runs this long afterwards. The exit status cannot show that,
+/// because a signal handler that abandons the work often exits with 0.
 inline constexpr std::chrono::seconds signal_survival_time{10};
 
 /// Parses the value of --stop-signal, such as INT, int, SIGINT or 2.
@@ -39,8 +39,9 @@ enum class activity : unsigned {
 /// The signal mask and the dispositions that this process was started with; a command that it starts gets them back.
 class inherited_signals {
  public:
-  /// Saves them, then ignores SIGPIPE, blocks SIGTTOU and resets SIGCHLD so that this process can reap its children.
-  /// Call it first at startup. In a process that adopts orphans, such as PID 1, the kernel reaps all children instead.
+  /// Saves the signal mask and the dispositions. Then ignores SIGPIPE, blocks SIGTTOU and resets SIGCHLD so that this
+  /// process can reap its children. Call it first at startup. In a process that adopts orphans, such as PID 1, the kernel
+  /// reaps all children instead.
   static inherited_signals take_over() noexcept;
   /// Restores the saved mask and dispositions. Async-signal-safe.
   void restore() const noexcept;

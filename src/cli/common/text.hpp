@@ -31,7 +31,7 @@ using detail::shell_word;
 /// first part. A message may quote such an argument if it was given in the wrong place. Paths and valid server lists
 /// are not hidden. Call it before this process starts threads.
 void hide_secrets_of(std::string_view word);
-/// The same for a word that is known to be USER or USER:PASSWORD.
+/// Like hide_secrets_of(), for an argument that is known to be USER or USER:PASSWORD.
 void hide_password_after_user(std::string_view word);
 /// Replaces the registered secrets in `message` with asterisks.
 [[nodiscard]] std::string without_secrets(std::string message);
@@ -42,7 +42,7 @@ void print_message(fmt::format_string<Values...> text, Values&&... values) {
   fmt::print(platform::error_stream(), "zkr: {}\n",
              without_secrets(fmt::format(text, std::forward<Values>(values)...)));
 }
-/// Prints such a line, and returns `status`.
+/// Prints a line like print_message(), and returns `status`.
 template <typename... Values>
 [[nodiscard]] int exit_with(int status, fmt::format_string<Values...> text, Values&&... values) {
   print_message(text, std::forward<Values>(values)...);

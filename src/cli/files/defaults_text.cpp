@@ -71,7 +71,7 @@ std::size_t length_of_first_value(std::string_view list, list_kind kind) {
   }
 }
 
-/// An IPv6 address also starts with a square bracket.
+/// Whether the value begins a list in square brackets, as opposed to an IPv6 address.
 bool starts_array(std::string_view value) {
   if (!value.starts_with('[')) return false;
   const std::string_view first = value.substr(1, value.find(']') - 1);

@@ -95,7 +95,7 @@ class checked_json_builder final : public nlohmann::json::json_sax_t {
 }  // namespace
 
 result<nlohmann::json> parse_json(std::string_view text, json_fractions fractions) {
-  // The library takes a NUL byte for the end of the text, and would ignore the rest.
+  // Reject NUL bytes, because the JSON library treats one as the end of the text and would ignore the rest.
   if (const std::size_t nul = text.find('\0'); nul != std::string_view::npos) {
     return error(errc::invalid_argument, {}, {}, json_syntax_error(text, nul, "unexpected NUL byte"));
   }

@@ -7,7 +7,7 @@
 
 namespace zkr::cli {
 
-/// A double does not keep the spelling of a number such as 1.10, nor all digits of a huge integer. A string does.
+/// How to store JSON numbers. A string keeps the spelling of 1.10 and all digits of a huge integer, which a double loses.
 enum class json_fractions { as_doubles, as_strings };
 
 /// Parses one JSON document from a file, a znode or a request. Unlike the JSON library, it rejects a document that is nested

@@ -115,7 +115,8 @@ class tree_acl_setter {
     return true;
   }
 
-  /// The server also denies the write if the new ACL is already in place and gives this client no ADMIN permission.
+  /// Handles a denied write. If an earlier attempt lost its reply, that attempt may have set an ACL that gives this client
+  /// no ADMIN permission, which explains the denial.
   void resolve_denial(const znode& one, bool reply_was_lost) {
     if (!reply_was_lost) return denied_.push_back(one.path);
     const auto now = client_.exists(one.path);

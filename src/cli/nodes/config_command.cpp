@@ -29,7 +29,8 @@ namespace {
 
 using json = nlohmann::ordered_json;
 
-/// `keys` leaves out the values, which may be passwords, because the output of a publisher often goes to a log.
+/// The output format. `keys` leaves out the values, which may be passwords, because a publisher's output often goes to a
+/// log.
 enum class config_form { keys, lines, json_text };
 
 json value_or_null(const std::optional<std::string>& value) { return value ? json(*value) : json(nullptr); }

@@ -34,7 +34,7 @@ std::size_t find_config_line(std::string_view text, Visit visit) {
 
 // ---- Recognizing formats ----------------------------------------------------------------------------------------------
 
-/// A key such as {tenant}.limit also starts with a brace.
+/// Whether the text begins like JSON. A brace is not enough, because a key such as {tenant}.limit also starts with one.
 bool starts_like_json(std::string_view text) {
   constexpr std::string_view json_spaces = " \t\n";
   text = detail::trim(text, json_spaces);
@@ -342,7 +342,8 @@ result<config_file> read_by_name_and_content(std::string_view text, std::string_
   auto named = parse_config_file(text, format);
   if (format == config_format::detect || (named && format == config_format::json)) return named;
   if (named && format == config_format::env && !has_part(text, "\\")) return named;
-  // The name can be misleading, because `zkr config get` may have written the file.
+  // Try to detect the format from the content. The file's name can mislead, because `zkr config get` may have written the
+  // file.
   auto detected = parse_config_file(text, config_format::detect);
   if (!detected || !detected->warnings.empty()) return named;
   if (format == config_format::json || starts_like_json(text)) return detected;

@@ -86,7 +86,8 @@ result<config_content> parse_config_json(std::string_view text, bool accepts_fla
     if (was_added) content->erase(added);
     const auto [entry, is_new] = content->try_emplace(key, *bytes);
     if (is_new) continue;
-    // `config_json` puts an approximation of the bytes into "content". Anything else there is an edit that would be lost.
+    // For a value that is not UTF-8, config_json() puts an approximation into "content". If "content" differs from that
+    // approximation, the user has edited it, and the edit would be lost.
     const auto printed = [](const std::string& some) {
       return nlohmann::json(some).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
     };

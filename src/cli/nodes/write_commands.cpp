@@ -119,8 +119,8 @@ void add_create(CLI::App& app, command_line& line) {
   });
 }
 
-/// An empty pipe usually means that its producer has failed, so it may only replace empty data. If `version` is
-/// `any_version`, it is set to the version that was checked.
+/// Rejects empty data from a pipe unless the znode's data is empty too, because the pipe's producer has probably failed. If
+/// `version` is `any_version`, it is set to the version that was checked.
 int reject_empty_pipe(client& with, const std::string& path, std::int32_t& version) {
   const auto stat = with.exists(path);
   if (!stat) return print_error(stat.error());
@@ -238,7 +238,7 @@ int remove(const connection_settings& settings, client& with, removal_arguments 
       const auto done = trees.done();
       if (given.force && code_of(removed) == errc::no_node && removed.error().path() == path) continue;
       const auto contains_path = [&path](const auto& other) { return other != path && is_at_or_below(path, other); };
-      // A part of a recipe is deleted with the whole recipe, whose path comes later.
+      // Skip the error for a znode inside a recipe if a later path deletes the whole recipe.
       if (code_of(removed) == errc::invalid_state && std::ranges::any_of(given.paths, contains_path)) continue;
       if (!removed) {
         status = print_error(removed.error(),

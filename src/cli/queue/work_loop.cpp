@@ -30,8 +30,9 @@ class work_loop final : public command_loop {
  private:
   /// How often --until-empty checks whether other workers have finished the remaining tasks.
   static constexpr duration empty_poll = 200ms;
-  static constexpr duration backlog_poll = 1s;  ///< The same while tasks are ready.
-  /// After this many checks it calls try_take() once, which does the work of a paused sweeper, and fails at a full quota.
+  static constexpr duration backlog_poll = 1s;  ///< The interval of that check while tasks are ready.
+  /// After this many checks, the worker calls try_take() once. That call does the cleanup if the worker in charge of it has
+  /// stalled, and fails if a quota is full.
   static constexpr int polls_per_try = 10;
 
   /// The state of a pending take() with --until-empty.
@@ -60,7 +61,8 @@ class work_loop final : public command_loop {
     auto options = settings_.queue;
     if (const int status = prepare_queue(client_, connection_, options, request_wait()); status != exit_status::ok)
       return status;
-    // The claim outlasts --time-limit, because the command gets SIGTERM only then.
+    // Extend the time limit of the task's claim, because the command gets SIGTERM only at --time-limit and needs time to
+    // exit.
     if (auto& limit = options.task_time_limit) *limit += std::min(warn_before(), duration::max() - *limit);
     queue_.emplace(client_, std::move(options));
     tries_first ? try_next() : take_next();
@@ -154,7 +156,8 @@ class work_loop final : public command_loop {
 
   void on_command_end(const command_end& end) {
     storing_.emplace();
-    // The claim's own time limit has started a little earlier, and can put the claim at risk first.
+    // A termination shortly before --time-limit counts as a timeout too. The claim's own time limit started a little
+    // earlier, so the claim can be at risk first.
     if (end.terminated && boot_clock::now() + warn_before() / 2 >= attempt_->limit) {
       give_up("the task exceeded its time limit", after_failure::retry);
     } else if (end.terminated) {
@@ -181,7 +184,7 @@ class work_loop final : public command_loop {
       print_message("task {} succeeded, but may run again: {}", attempt_->task.id(),
                     printable(stored.error().message()));
     }
-    // The next task would run in vain too.
+    // Stop the worker if it may not store results, because the next task would run in vain too.
     if (!stored && stored.error().code() == errc::no_auth) fail(exit_status::failure);
     end_attempt();
   }

@@ -22,7 +22,7 @@ struct blockers {
   std::int32_t permits = 1;                                   ///< The call waits if there are this many holders.
 };
 
-/// Whether this process is part of the COMMAND of such holders, so that the call would deadlock.
+/// Whether this process runs under the COMMAND of the holders in `others`, so that waiting for them would deadlock.
 [[nodiscard]] bool waits_for_itself(operations on, const blockers& others, const call_options& wait);
 [[nodiscard]] bool is_step_of(std::string_view znode, const std::string& id);
 
@@ -39,8 +39,8 @@ struct acquisition {
   holder_place place = holder_place::queue;
   bool checks_leftover_paths = true;  ///< See check_for_leftover_paths().
   blockers blocked_by = {};
-  /// The holders beside which the call can hold. If it runs under one of them, a later writer could block it for ever. It
-  /// therefore uses `start_nested`, which fails with `cancelled` instead of waiting.
+  /// The holders with which the call can share the lock. If this process runs under one of them, a later writer could block
+  /// the call forever. The call then uses `start_nested`, which fails with `cancelled` instead of waiting.
   blockers shares_with = {};
   decltype(start) start_nested = {};
 };

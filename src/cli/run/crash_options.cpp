@@ -17,9 +17,10 @@
 namespace zkr::cli {
 namespace {
 
-/// The descriptor is never closed, so the lock lasts until the tool and all processes that inherit it have exited.
+/// Locks the file `path`. The descriptor is never closed, so the lock lasts until the tool and all processes that inherit
+/// the descriptor have exited.
 int lock_for_descendants(const std::string& path) {
-  // The supervisor of a killed predecessor needs a moment to kill its command.
+  // Retry the file lock for a while. If the previous zkr was killed, its supervisor needs a moment to kill the command.
   const auto deadline = boot_clock::now() + std::chrono::seconds(2);
   const int file = ::open(path.c_str(), O_RDONLY | O_CREAT | O_NOCTTY | O_NONBLOCK, 0600);
   while (file >= 0) {
@@ -67,7 +68,7 @@ connect_outcome connect_as_holder(const connection_settings& connection, client_
   options.session_file = connection.session_file;
   if (!may_close_on_crash()) return connect_client(std::move(options), wait, nullptr, chroot_permissions);
   auto companion = detail::companion::start(options, all_clear);
-  // A user cannot repair the kernel, and cron would mail the warning after every run.
+  // Omit the warning if the kernel lacks pidfds. The user cannot fix that, and cron would mail the warning after every run.
   if (!companion && (platform::has_pidfds() || connection.verbose)) {
     print_message("warning: if zkr is killed, its session stays open until it expires: {}",
                   printable(companion.error().detail()));

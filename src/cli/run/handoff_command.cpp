@@ -40,7 +40,8 @@ Examples:
   zkr handoff /app/primary --to host-2
   zkr handoff /app/primary)";
 
-/// A signal cancels the call, which withdraws the request. Otherwise the request would stay until the session expires.
+/// Hands the leadership over and waits for the result. A signal cancels the call, which withdraws the handoff request.
+/// Otherwise the request would stay until the session expires.
 result<participant> await_handoff(leader_election& election, const handoff_arguments& given, time_limit timeout,
                                   signal_source& signals) {
   const auto outcome = std::make_shared<inbox<result<participant>>>();
@@ -56,7 +57,8 @@ result<participant> await_handoff(leader_election& election, const handoff_argum
   }
 }
 
-/// After a timeout or a signal, the library deletes the request in the background, and closing a client does not wait for a reconnect.
+/// Waits until the handoff request is deleted. After a timeout or a signal, the library deletes it in the background, and
+/// closing the client would not wait for a reconnect.
 void await_request_removal(client& with, std::int64_t session, const std::string& election) {
   const auto request = recipes::handoff_path(election);
   const auto deadline = boot_clock::now() + std::chrono::seconds(5);
@@ -70,7 +72,8 @@ void await_request_removal(client& with, std::int64_t session, const std::string
 }
 
 int hand_off(const connection_settings& with, const handoff_arguments& given) {
-  // With a companion, the request of a killed zkr does not block other handoffs.
+  // Connect with a companion process, which closes the session if zkr is killed. The handoff request then does not block
+  // other handoffs.
   auto connected =
       connect_as_holder(with, make_client_options(with), {.timeout = with.timeout.value_or(default_timeout)}, -1);
   auto& client = connected.client;

@@ -24,7 +24,7 @@ void add_check_options(CLI::App& command, health_check_settings& check, const st
 
 time_point health_check::poll(bool is_active, supervisor::environment environment) {
   const auto now = boot_clock::now();
-  // A run that survives SIGKILL, as on a hung disk, prevents further runs. They count as if each had timed out.
+  // No new check can start while an earlier one survives SIGKILL, as on a hung disk. Each skipped check counts as a timeout.
   if (probe_.has_survivors() && now >= next_run_) {
     on_end({.terminated = true});
     next_run_ = deadline_after(next_run_, settings_.timeout);

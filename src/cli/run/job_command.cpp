@@ -35,7 +35,8 @@ void add_job_command(CLI::App& app, command_line& line) {
           return print_error(stored.error(), "to pause the failover of an election, use zkr pause and zkr resume");
       }
       if (!stored) return print_error(stored.error());
-      // cron would mail this line, and the request is stored whether or not it can be printed.
+      // Print only to a terminal, because cron would mail the line. Ignore a failed write, because the request is already
+      // stored.
       if (::isatty(STDOUT_FILENO) != 0) (void)print_raw(fmt::format("{} {}\n", options->path, effect));
       return exit_status::ok;
     });

@@ -27,7 +27,7 @@ std::string check_for_leftover_paths(operations on, const holder_settings& own, 
                                      const call_options& wait) {
   if (!own.acquisition.checks_leftover_paths || !is_first_contender(granted.path())) return {};
   auto stat = on.exists(own.path, {}, wait);
-  // The changing name may be in the middle, as in /orders/17/lock.
+  // Check the new ancestors too, because the part of the path that varies may be in the middle, as in /orders/17/lock.
   for (std::string_view path = own.path; path.size() > 1 && stat && looks_new(*stat); path = parent_path(path)) {
     stat = on.exists(std::string(parent_path(path)), {}, wait);
     if (!stat || stat->num_children == 1) continue;

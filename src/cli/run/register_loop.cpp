@@ -255,8 +255,8 @@ int register_loop::report_not_acquired(const error& why) const {
   }
 }
 
-/// With a command, standard output belongs to the command. The line then goes to standard error, and only if it is a
-/// warning or --verbose is given.
+/// Prints a status line. If there is a command, it owns standard output. The line then goes to standard error, and only if
+/// it is a warning or --verbose is given.
 void register_loop::print_status(const std::string& line, bool is_warning) {
   if (command_ == nullptr) {
     output_works_ = output_works_ && print_line(printable(line));

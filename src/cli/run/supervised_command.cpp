@@ -23,7 +23,8 @@ std::optional<time_point> lease_watch::valid_until() {
 kill_policy::settings supervised_command::kill_settings() const {
   using namespace std::chrono_literals;
   if (supervisor_.kind() == command_kind::probe) return {.reserve = 0s, .leftover_grace = 0s, .shutdown_grace = 0s};
-  // SIGTERM is sent `warn` before the lease ends. The command has three quarters of that time, and SIGKILL the rest.
+  // SIGTERM is sent `warn` before the lease ends. The command has about three quarters of that time to exit. The rest is for
+  // SIGKILL to take effect.
   const auto warn = terms_.lease != nullptr ? terms_.warn_before : 0s;
   return {.reserve = std::min(std::clamp<duration>(warn / 4, 50ms, 1s), warn / 2),
           .leftover_wait = 3s,
@@ -90,7 +91,8 @@ supervised_command::event supervised_command::read_reports(command_end& end) {
                .interrupt = report->signal};
         if (std::exchange(survivors_, survivors::none) != survivors::none) {
           print_message("the remaining processes of the command have exited");
-          if (!holds_resource()) end.terminated = true;  // they may have overlapped with the next holder
+          // The surviving processes may have overlapped with the next holder.
+          if (!holds_resource()) end.terminated = true;
         }
         running_ = false;
         return event::ended;
@@ -114,7 +116,7 @@ void supervised_command::report_work(pid_t process) const {
                 found ? fmt::format(", such as {} ({})", process, printable(found->name)) : "");
 }
 
-/// The tool keeps the resource for as long as it can, because the survivors may still be using it.
+/// Warns that processes have survived SIGKILL. The tool keeps the resource as long as it can, because they may still use it.
 void supervised_command::warn_of_survivors() {
   const auto now = holds_resource() ? survivors::resource_held : survivors::resource_lost;
   if (std::exchange(survivors_, now) == now || supervisor_.kind() == command_kind::probe) return;

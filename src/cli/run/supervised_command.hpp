@@ -65,7 +65,7 @@ class supervised_command {
     none,
     ended,     ///< The run has ended. Call finish().
     vanished,  ///< A supervising process was killed. No process of the command is left, and no further run can start.
-    unsupervised  ///< Both were killed. Processes of the command may still be running.
+    unsupervised  ///< The supervisor and the reaper were both killed. The command may still be running.
   };
 
   explicit supervised_command(supervisor runner) noexcept : supervisor_(std::move(runner)) {}

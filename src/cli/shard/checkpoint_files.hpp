@@ -21,15 +21,15 @@ class checkpoint_files {
 
   /// Creates the directory. @par Errors  io_error.
   [[nodiscard]] result<void> create();
-  /// Defends the files against cleaners of the temporary directory, and recreates the directory if one has removed it.
+  /// Protects the files from cleaners of the temporary directory, and recreates the directory if a cleaner has removed it.
   /// Call it often. @par Errors  io_error.
   [[nodiscard]] result<void> maintain();
   void remove() const;
 
   /// Writes the partition's checkpoint into its file, and returns the file's path. @par Errors  io_error.
   [[nodiscard]] result<std::string> write(const partition& owned);
-  /// Stores the file of a running command if maintain() has seen a rename replace it. A file that the command writes in place
-  /// may be incomplete.
+  /// Stores the checkpoint of a running command if maintain() has seen the command replace its file by a rename. A file that
+  /// is written in place is not stored, because it may be incomplete.
   void store_if_renamed(partition& owned);
   /// Warns once if maintain() has seen a running command write its file in place.
   void warn_if_rewritten(const partition& owned);

@@ -136,8 +136,8 @@ class shard_loop final : public command_loop {
                                                              : ""));
   }
 
-  /// A running member never recreates its group. If the group is deleted, the tool exits, so that a service manager can
-  /// restart it.
+  /// Makes the tool exit if the group is deleted, so that a service manager can restart it. A running member never recreates
+  /// its group.
   void watch_group() {
     auto on_change = on_loop([this](const node_change& config) {
       const bool is_gone = !config.node && !config.problem;
@@ -205,7 +205,8 @@ class shard_loop final : public command_loop {
     fail_departure();
   }
 
-  /// Exit status 0 promises that every partition was handed over with its checkpoint.
+  /// Turns a successful exit status into a failure, because 0 means that every partition was handed over with its
+  /// checkpoint.
   void fail_departure() {
     if (leaving_ == exit_status::ok) leaving_ = exit_status::failure;
   }
@@ -213,7 +214,7 @@ class shard_loop final : public command_loop {
   void on_job_end(partition_job& job, const command_end& end) {
     const int number = job.owned.number();
     job.status = end.status;
-    if (end.terminated || leaving_) {  // the tool's own signals are not failures
+    if (end.terminated || leaving_) {  // An exit that the tool itself has caused is not a failure.
       if (end.has_run && end.status != 0 && end.status != 128 + options_.command.signals.stop_signal &&
           end.status != 128 + SIGKILL) {
         print_message("warning: the command of partition {} exited with status {} while it was being terminated",
@@ -231,7 +232,8 @@ class shard_loop final : public command_loop {
   }
 
   void on_stop(int signal) override {
-    if (leaving_ && signal != 0) is_member_ = false;  // a second signal does not wait for the next owners
+    // After a second signal, exit without waiting for the next owners.
+    if (leaving_ && signal != 0) is_member_ = false;
     leave(exit_status::ok, signal != 0 ? settings_.restart_grace : std::nullopt);
   }
 

@@ -97,7 +97,8 @@ class factory_loop {
     bool is_clear = false;
   };
 
-  /// A stopped reaper would not resume a stopped supervisor, whose command could then outlive its lease.
+  /// Resumes every stopped reaper. A stopped reaper would not resume a stopped supervisor, whose command could then outlive
+  /// its lease.
   void resume_stopped_reapers() const {
     for (signalfd_siginfo info{}; ::read(child_signals_.get(), &info, sizeof info) > 0;) {
     }

@@ -16,7 +16,8 @@ result<std::optional<config_status>> read_config_status(client& with, const std:
   const auto index = own->data.empty() ? std::nullopt : recipes::parse_index(own->data);
   auto children = with.children(path);
   if (!children) return std::move(children).error();
-  // The first publication creates its pieces before it writes the index. The index of a copy has the version 0 too.
+  // Find out whether the store has ever had an index. The first publication creates its pieces before it writes the index,
+  // so pieces alone prove nothing. In a copied store, the index has version 0 too.
   const bool was_written = own->stat.version != 0 || !own->data.empty() ||
                            (children->stat.version == 0 && recipes::shows_publication(children->names));
   const bool has_pieces = was_written && std::any_of(children->names.begin(), children->names.end(), is_config_piece);

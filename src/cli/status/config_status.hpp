@@ -17,7 +17,7 @@ struct config_status {
   std::int64_t published_ms = 0;
   lock_status publishers = {};
   std::string missing_piece = {};  ///< The path of a znode that the current generation lacks, or "".
-  bool is_overwritten = false;     ///< There are pieces, but the index is gone.
+  bool is_overwritten = false;     ///< The configuration's data znodes exist, but its index is gone.
 };
 
 /// Whether a znode is named like a piece of a configuration: data-<uuid>-<n>.

@@ -48,14 +48,15 @@ std::optional<job_time> overtaking_pause(const job_runs& runs, job_time firing, 
   return paused;
 }
 
-/// When the next run has to start. A first attempt in progress counts as a success, but a retry does not.
+/// Returns when the next run has to start. A first attempt in progress counts as a success, but a retry does not.
 std::optional<job_time> next_due(job_runs runs, const job_runs& registrations, const job_schedule& schedule,
                                  duration grace) {
   const bool is_retry = runs.size() > 1 && runs[1].scheduled == runs[0].scheduled;
   if (runs.front().outcome == job_outcome::running && !is_retry) runs.front().exit_status = 0;
   const auto period = schedule.approximate_period();
   if (!period) {
-    runs.insert(runs.end(), registrations.begin(), registrations.end());  // They close firings too.
+    // A registration entry also marks earlier firings as done.
+    runs.insert(runs.end(), registrations.begin(), registrations.end());
     const auto closed = recipes::closed_until({.records = runs}, schedule);
     const auto open = closed ? schedule.next_after(*closed) : std::nullopt;
     const auto paused = open ? overtaking_pause(runs, *open, grace) : std::nullopt;
@@ -63,7 +64,7 @@ std::optional<job_time> next_due(job_runs runs, const job_runs& registrations, c
   }
   const auto last = std::find_if(runs.begin(), runs.end(), recipes::closes_firing);
   const auto due = last == runs.end() ? runs.back().started : last->started + *period + *period / 8;
-  // If a pause has covered the time at which the hosts call, the next call comes within a period of its end.
+  // If the job was paused when the hosts called, their next call comes within one period after the pause has ended.
   std::optional<job_time> resumed;
   for (const auto& one : registrations) {
     if (one.action == job_action::resume) resumed = one.started;
@@ -120,7 +121,7 @@ job_health judge_job(const job_runs& runs, job_time now, duration grace) {
     say(level::unknown, "no run is recorded");
     return health;
   }
-  // Except for the oldest, such an entry only records a new schedule.
+  // An entry with the outcome `registered` is not a run. Except for the oldest one, it only records a new schedule.
   const auto is_registration = [](const job_record& one) { return one.outcome == job_outcome::registered; };
   job_runs registrations;
   std::copy_if(valid.begin(), valid.end(), std::back_inserter(registrations), is_registration);
@@ -161,7 +162,7 @@ job_health judge_job(const job_runs& runs, job_time now, duration grace) {
     health.paused = pause->started;
     say(level::ok, fmt::format("paused by {} since {}", pause->id, job_time_text(pause->started)));
   }
-  // A pause excuses only the firings that come after it, and a firing just before it (see overtaking_pause()).
+  // A pause excuses only the missed firings after its start, and a firing just before its start (see overtaking_pause()).
   const auto excused_after = health.paused.value_or(job_time::max());
   if (!schedule) {
     say(level::unknown, health.schedule.empty() ? "the schedule is unknown until a newer zkr has run the job"

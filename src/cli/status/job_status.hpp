@@ -12,7 +12,7 @@
 // The reader of scheduled jobs.
 namespace zkr::cli {
 
-/// The newest first.
+/// The entries of a job's history, newest first.
 using job_runs = std::vector<job_record>;
 
 /// @param lock  the path of the job's lock.
@@ -38,8 +38,8 @@ struct job_health {
 };
 
 struct job_status {
-  /// Empty if the job has no history. A run whose holder is gone is interrupted here, even if the stored entry says
-  /// that it is running. The `took` of a run in progress is its duration so far.
+  /// The job's history, which may be empty. A run whose holder is gone has the outcome `interrupted` here, even if the
+  /// stored entry says `running`. For a run in progress, `took` is its duration so far.
   job_runs runs = {};
   lock_status lock = {};
   job_health health = {.state = recipe_level::unknown, .text = "no run is recorded"};

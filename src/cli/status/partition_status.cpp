@@ -33,12 +33,13 @@ void examine_group_members(const std::string& path, const partition_map& map, re
   }
 }
 
-/// Reports the partitions that were in the same unsettled state at both times.
+/// Reports the partitions whose move to a new owner has made no progress since the map `before`.
 void examine_group_moves(const std::string& path, const partition_map& before, const group_status& group,
                          recipe_findings& found) {
   const auto& now = group.map;
-  std::map<std::string, std::vector<int>> kept;     // by owner
-  std::map<std::string, std::vector<int>> awaited;  // by target, which may be empty
+  std::map<std::string, std::vector<int>> kept;  // The partitions that their owner has not released, by owner.
+  // The partitions that wait for a new owner, by that owner's ID (may be empty).
+  std::map<std::string, std::vector<int>> awaited;
   for (std::size_t i = 0; i < std::min(before.partitions.size(), now.partitions.size()); ++i) {
     const auto& one = now.partitions[i];
     if (one.owner != before.partitions[i].owner || one.target != before.partitions[i].target) continue;
@@ -103,7 +104,7 @@ result<std::vector<std::string>> list_group_directory(client& with, const std::s
   return paths_below(directory, children->names);
 }
 
-/// A part that is missing or may not be read does not hide the rest of the group.
+/// Whether to continue after this error. A missing or unreadable znode must not hide the rest of the group.
 bool is_tolerable(const error& why) { return why.code() == errc::no_node || why.code() == errc::no_auth; }
 
 }  // namespace

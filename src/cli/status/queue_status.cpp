@@ -36,8 +36,8 @@ result<std::optional<std::int64_t>> task_time(client& with, const std::string& p
   return std::optional<std::int64_t>();
 }
 
-/// Compares the tasks with the tail and with the znodes that refer to them. The queue changes in transactions, so these
-/// always agree unless it is damaged. A mismatch counts only if nothing has changed between the reads.
+/// Compares the stored tasks with the queue's tail counter and with the znodes that refer to tasks. The queue changes in
+/// transactions, so they always agree unless it is damaged. A mismatch counts only if nothing has changed between the reads.
 result<void> check_queue_parts(client& with, const std::string& path, const std::vector<read_node>& before,
                                queue_status& queue) {
   const auto& counts = *queue.counts;
@@ -116,7 +116,7 @@ result<queue_status> read_queue_status(client& with, const std::string& path) {
   auto all = at.directories();
   all.push_back(at.offers);
   auto directories = read_nodes(with, all, {}, if_private::include);
-  all.pop_back();  // A queue does not need it.
+  all.pop_back();  // Do not report `offers` as missing, because a queue works without it.
   if (!directories) return std::move(directories).error();
   queue_status queue{.counts = work_queue(with, {.path = path}).status(operation_wait(with))};
   std::copy_if(all.begin(), all.end(), std::back_inserter(queue.missing), [&](const std::string& one) {

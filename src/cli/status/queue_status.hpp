@@ -23,17 +23,17 @@ struct queue_status {
   std::vector<std::string> missing = {};  ///< The paths of missing directories.
   bool is_tail_behind = false;            ///< A task has an ID that a later put would use.
   std::size_t stranded = 0;               ///< Tasks that are stored, but are neither ready, running, delayed nor dead.
-  std::size_t lacking = 0;                ///< Tasks that are in one of these states, but are not stored.
+  std::size_t lacking = 0;                ///< Tasks that are ready, running, delayed or dead, but are not stored.
 
   [[nodiscard]] bool is_damaged() const;
-  /// For how long there have been ready tasks of which none was taken.
+  /// Returns how long tasks have been ready without a worker taking any.
   [[nodiscard]] std::int64_t stalled_ms(std::int64_t now_ms) const;
 };
 
 /// Whether `path`, whose children are `names`, is a work queue or a part of one.
 [[nodiscard]] bool is_work_queue(client& with, const std::string& path, const std::vector<std::string>& names);
 
-/// It lists no directory, so its cost does not depend on the number of tasks.
+/// Reads the state of a work queue. It lists no directory, so its cost does not depend on the number of tasks.
 [[nodiscard]] result<queue_status> read_queue_status(client& with, const std::string& path);
 [[nodiscard]] recipe_findings judge_queue(const std::string& path, const queue_status& queue, std::int64_t now_ms);
 

@@ -72,7 +72,8 @@ result<bool> take_claim(client& with, recipe_status& into) {
   const auto epoch = with.get(epoch_path);
   if (!epoch) return epoch.error();
   const auto leader = with.exists(into.path);
-  // A claim writes the epoch in the transaction that creates the leader's znode. zkrecipes also creates a guard below the epoch.
+  // A claim election writes the epoch znode in the transaction that creates the leader's znode. zkrecipes also creates a
+  // guard znode below the epoch znode.
   const auto guards = next_sequence_number(epoch->stat);
   const bool counts_claims =
       guards > 0 && (epoch->data == std::to_string(guards) || epoch->data == std::to_string(epoch->stat.version));

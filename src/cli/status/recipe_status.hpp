@@ -21,7 +21,7 @@ inline constexpr std::array<std::string_view, 11> recipe_kinds{
 /// The state and the problems of one recipe.
 struct recipe_status {
   std::string path;
-  std::string_view recipe;  ///< The name of the recipe's header.
+  std::string_view recipe;  ///< The recipe's name, which is that of its header file.
   /// It is empty if the recipe could not be read.
   std::variant<std::monostate, lock_status, job_status, queue_status, group_status, config_status> state = {};
   recipe_findings findings = {};
@@ -29,7 +29,8 @@ struct recipe_status {
   /// One of `recipe_kinds`.
   [[nodiscard]] std::string_view kind() const;
   [[nodiscard]] recipe_level level() const;
-  /// Its contenders, members or workers. A job or a configuration counts as one. Unset if it could not be read.
+  /// Returns the number of contenders, members or workers. A job or a configuration counts as one. The result is unset if
+  /// the recipe could not be read.
   [[nodiscard]] std::optional<std::size_t> members() const;
   /// The codes of the findings, each once.
   [[nodiscard]] std::vector<std::string_view> finding_codes() const;

@@ -47,7 +47,7 @@ class recipe_search {
       clues[root].claim = true;
       if (with_.exists(root + "-__lock__")) clues[root].lock = true;  // the queue of a kazoo semaphore
     }
-    // The leader of a claim election is not a member of its parent.
+    // Do not count the znode of a claim election's leader as a group member of its parent directory.
     for (auto& entry : clues) {
       std::erase_if(entry.second.members, [&](const std::string& name) {
         const auto own = clues.find(join_path(entry.first, name));
@@ -80,7 +80,8 @@ class recipe_search {
 
   void note_contender(const std::string& path) {
     auto lock = lock_of(path);
-    // The planner of a partition group is a part of the group, and the waiters of a semaphore are a part of it.
+    // Do not report a lock separately if it is part of another recipe: the election of a partition group's planner, or the
+    // queue of a semaphore's waiters.
     const auto whole =
         node_name(lock) == group_paths::planner ? clues.find(std::string(parent_path(lock))) : clues.end();
     if (whole != clues.end() && whole->second.group) return;
@@ -130,7 +131,7 @@ class recipe_search {
     }
   }
 
-  /// Only their data reveals the instances of a service that are not ephemeral.
+  /// Reads the data of sample znodes, because only the data identifies a service instance that is not ephemeral.
   void read_samples() {
     if (!sampled_) return;
     auto nodes = read_nodes(with_, std::exchange(samples_, {}), {}, if_private::include);

@@ -19,7 +19,8 @@ using recipes::znode_action;
 /// Returns the znodes of the holders whose COMMAND this process is a part of.
 [[nodiscard]] std::vector<std::string> enclosing_holders();
 
-/// It reads each znode and each listing once, and changes nothing.
+/// Checks whether a running process relies on a znode. It reads each znode and each list of children once, and changes
+/// nothing.
 class in_use_check {
  public:
   /// @param clock  The servers whose clock decides whether a reservation has expired. If it is null, none counts as
@@ -32,7 +33,8 @@ class in_use_check {
   /// @par Errors  invalid_state: the detail says who relies on the znode, and names a way out. Also the errors of requests.
   [[nodiscard]] result<void> check(znode_action action, std::string_view path, const stat_t& stat,
                                    std::string_view tree = {});
-  /// Avoids listing the parent. Call it for all ephemeral children of that parent, or for none.
+  /// Registers an ephemeral znode, so that check() need not list its parent. Register all ephemeral children of a parent, or
+  /// none.
   void add_ephemeral(std::string_view path);
   /// See znode_facts::get.
   [[nodiscard]] const node* get(const std::string& path);

@@ -88,7 +88,7 @@ std::vector<process_info> walk_descendants(child_index& index) {
   const auto add_children = [&](const process_info& parent) {
     for (const pid_t pid : index.children_of(parent.pid)) {
       auto child = read_process(pid);
-      // The parent is checked after the child was read: if it still exists, its PID cannot have been reused meanwhile.
+      // Verify the parent after reading the child. If the parent still exists, its PID cannot have been reused meanwhile.
       const bool ours = child && (child->parent == self || (child->parent == parent.pid && still_exists(parent)));
       if (ours && seen.insert(pid).second) found.push_back(*std::move(child));
     }
@@ -116,7 +116,8 @@ std::vector<process_info> list_descendants(child_lookup lookup) {
   return walk_descendants(index);
 }
 
-// The mode of a link is that of the open file. A daemon opens /dev/null for reading too, and a shell's `2>` does not.
+// The mode of a link in /proc/PID/fd shows how the file was opened. A daemon opens /dev/null for reading and writing,
+// whereas a shell's `2>` opens it only for writing.
 bool may_share_standard_error(pid_t process) {
   std::error_code failed;
   const auto describe = [&failed](pid_t one) {
@@ -141,8 +142,8 @@ void signal_process(const process_info& process, int signal) {
 void kill_descendants(child_lookup lookup) {
   if (!proc_shows_our_pids()) return;
   child_index index(lookup);
-  // Our own children come first, because they need no verification. A process that forks and exits in a loop is always
-  // our child, and it would be gone by the end of a walk.
+  // Kill our own children first, because their PIDs need no verification. A process that forks and exits in a loop is always
+  // our child, and would be gone by the end of a walk through /proc.
   for (const pid_t child : index.children_of(getpid())) signal_child(child, SIGKILL);
   for (const auto& process : walk_descendants(index)) signal_process(process, SIGKILL);
 }

@@ -32,7 +32,7 @@ std::vector<kill_policy::action> kill_policy::on(const event& what, time_point n
                  },
                  [&](const renewed& e) {
                    if (phase_ != phase::running && (!sweeping() || ended_by_us_ || leftovers_killed_)) return;
-                   // This is earlier than before if a server has negotiated a shorter session timeout.
+                   // The deadline moves to an earlier time if a server has negotiated a shorter session timeout.
                    kill_at_ = std::min(e.valid_until - settings_.reserve, wait_until_);
                    out.emplace_back(set_timer{kill_at_});
                  },
@@ -95,7 +95,7 @@ void kill_policy::while_waiting(const event& what, time_point now, actions& out)
       work_ended_by_ = SIGTERM;
       return terminate_leftovers(now, out);
     }
-    // A list of processes can miss some, so work can appear again.
+    // A scan of /proc can miss processes, so `remains` can become true again after it was false.
     wait_until_ = work->remains ? no_deadline : std::min(wait_until_, now + settings_.leftover_wait);
     out.emplace_back(set_timer{std::min(kill_at_, wait_until_)});
   } else if (std::holds_alternative<at_risk>(what) || std::holds_alternative<terminate>(what) || now >= wait_until_ ||

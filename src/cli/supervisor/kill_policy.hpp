@@ -32,8 +32,8 @@ class kill_policy {
     duration leftover_wait = duration::zero();
     /// Replaces `leftover_grace` if the command was asked to exit, but was given no deadline.
     duration shutdown_grace = std::chrono::seconds(10);
-    /// How long work may last after status 0, or zero if it counts as any other leftover. It is never less than
-    /// `leftover_wait`, which begins when no work remains.
+    /// How long the non-daemon descendants of a command may run after it has exited with status 0. With zero, they are
+    /// treated like all other leftovers. It is never less than `leftover_wait`, which begins when they have all exited.
     duration work_wait = duration::zero();
   };
 
@@ -57,7 +57,8 @@ class kill_policy {
     bool leftovers;
     bool interrupted = false;  ///< Ctrl-C has ended it, which asks the leftovers to exit too.
   };
-  /// Whether work remains. The caller sends this event periodically while `follows_work()`.
+  /// Whether non-daemon descendants of the command are still running. The caller sends this event periodically while
+  /// `follows_work()` is true.
   struct work_seen {
     bool remains;
   };
@@ -80,7 +81,7 @@ class kill_policy {
   struct report {
     std::optional<int> wait_status;
     bool ended_by_us;
-    int work_ended_by = 0;  ///< The signal that has cut the work of a successful command short, or 0.
+    int work_ended_by = 0;  ///< The signal that terminated a successful command's non-daemon descendants, or 0.
   };
   using action = std::variant<spawn, send_signal, set_timer, report>;
 
@@ -110,7 +111,7 @@ class kill_policy {
   using actions = std::vector<action>;
 
   void while_waiting(const event& what, time_point now, actions& out);
-  /// If work remains, makes the run fail, because `cause` is about to terminate that work.
+  /// Makes the run fail if non-daemon descendants are still running, because `cause` is about to terminate them.
   void abandon_work(const event& cause);
   void begin(time_point valid_until, time_point now, actions& out);
   void warn(actions& out);
@@ -127,7 +128,7 @@ class kill_policy {
   time_point work_until_{};
   time_point survives_at_{};   ///< A command that runs until then was not ended by the forwarded signals.
   bool signalled_ = false;     ///< A termination request was forwarded.
-  bool has_deadline_ = false;  ///< That request was `terminate`.
+  bool has_deadline_ = false;  ///< The termination request was the event `terminate`.
   bool ended_by_us_ = false;
   bool leftovers_killed_ = false;
   int work_ended_by_ = 0;

@@ -64,7 +64,7 @@ class stopped_neighbours {
   void note_request();
   /// Gives them the terminal and continues them, if the user's job is in the foreground. @return when to call it again.
   time_point resume();
-  /// The same without a delay, for a tool that is about to exit.
+  /// Like resume(), but without a delay, for a tool that is about to exit.
   void resume_now();
 
  private:

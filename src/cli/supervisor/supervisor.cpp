@@ -30,8 +30,8 @@ int terminal_signal(int wait_status) {
   return signal == SIGINT || signal == SIGQUIT || signal == SIGHUP ? signal : 0;
 }
 
-/// If a zkr that runs this one, at any depth, is in the foreground group `front`, asks it for the terminal. We then get
-/// SIGCONT. Unlike a stop, this request does no harm if it comes late. @return false if there is no such zkr.
+/// Asks an enclosing zkr, at any depth, for the terminal if it is in the foreground group `front`. This process then gets
+/// SIGCONT. Unlike stopping this process, the request does no harm if it comes late. @return false if there is no such zkr.
 bool ask_outer_tool(pid_t front) {
   auto outer = outer_tool_of(getpgrp());
   while (outer && outer->group != front) outer = outer_tool_of(outer->group);
@@ -61,7 +61,8 @@ result<supervising_child> supervising_child::start(const main_function& body) {
   if (pid < 0) return error(errc::io_error, "fork", {}, std::strerror(errno));
   if (pid == 0) {
     keep_exit_statuses();
-    // Close what exec would close. With a copy of another child's socket, that child would not notice the tool's exit.
+    // Close the descriptors that exec would close. If this child kept a copy of another child's socket, the other child
+    // would not notice the tool's exit.
     for (int fd = STDERR_FILENO + 1; fd < writer.get(); ++fd) {
       if (fd != sockets->second.get() && fcntl(fd, F_GETFD) == FD_CLOEXEC) close(fd);
     }
@@ -98,7 +99,7 @@ result<supervisor> supervisor::start(const std::vector<std::string>& command, co
     if (!file || dup2(file.get(), STDIN_FILENO) != STDIN_FILENO) return input_error();
   }
   auto reaper = supervising_child::start([&](detail::descriptor socket, detail::descriptor all_clear) {
-    // A check that cannot be killed must not keep the lock of --session-file.
+    // A health check must not inherit the file lock of --session-file, because a check that cannot be killed would keep it.
     for (int fd = STDERR_FILENO + 1; kind == command_kind::probe && fd < all_clear.get(); ++fd) {
       if (fd != socket.get()) close(fd);
     }
@@ -157,7 +158,7 @@ std::optional<supervisor::report> supervisor::read() {
 
 void supervisor::stop_like(const report& command) {
   if (command.signal != SIGTSTP) {
-    // The command needs the terminal, which may have moved since the report.
+    // The command needs the terminal. Read the foreground group again, because it may have changed since the report.
     const lent_terminal terminal;
     const pid_t front = terminal.front();
     if (front == command.pid || terminal.job_in_front()) {

@@ -30,7 +30,7 @@ class supervising_child {
   /// @par Errors  io_error.
   static result<supervising_child> start(const main_function& body);
 
-  /// Owns only the socket of a process that is the child of another one.
+  /// Owns only the socket, for a supervising process that is not a child of the tool.
   explicit supervising_child(detail::descriptor socket) noexcept : socket_(std::move(socket)) {}
   supervising_child(supervising_child&& other) noexcept;
   supervising_child& operator=(supervising_child&&) = delete;

@@ -51,7 +51,7 @@ struct from_supervisor {
     survivors,    ///< Some processes have survived SIGKILL. `ended` or `vanished` follows when they have exited.
     ended,        ///< The command and all of its descendants have exited.
     vanished,     ///< The supervisor or the reaper was killed. The command and all of its descendants have exited.
-    unsupervised  ///< Never sent: both were killed. Descendants of the command may still be running.
+    unsupervised  ///< Never sent. The supervisor and the reaper were both killed, so the command may still be running.
   };
   kind what = kind::ended;
   pid_t pid = 0;

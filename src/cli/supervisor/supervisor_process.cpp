@@ -43,9 +43,10 @@ std::optional<pid_t> forked_by_setsid(pid_t command, child_lookup lookup) {
 constexpr const char* supervisor_name = "zkr-supervisor";
 /// How often the supervisor looks for a descendant that is waiting for the terminal, or that is still working.
 constexpr int descendants_interval_ms = 100;
-/// How long the supervisor waits in silence for the work of a command that has succeeded.
+/// How long the supervisor waits for a successful command's background processes before it reports the wait.
 constexpr duration silent_work_time = std::chrono::seconds(3);
-/// For this long after it has continued the command, the supervisor looks for a wrapper that has stopped too late.
+/// For this long after continuing the command, the supervisor checks whether a wrapper such as su(1) has stopped itself
+/// after the SIGCONT.
 constexpr duration late_stop_window = std::chrono::seconds(2);
 
 /// Adds the znode of the zkr that runs this one to ZKR_OUTER_NODES, before ZKR_NODE is replaced. No path has a line feed.
@@ -113,7 +114,7 @@ class supervisor_loop {
     bool recalled = false;     ///< Another process of the user's job has asked for the terminal since the command did.
     bool all_stopped = false;  ///< We have sent SIGSTOP to every process.
     time_point late_stops_until{};
-    std::optional<time_point> report_work_at = {};  ///< Set once work has outlasted the command.
+    std::optional<time_point> report_work_at = {};  ///< When to report background processes that outlast the command.
     bool killing = false;
     bool survivors_reported = false;
   };
@@ -154,9 +155,9 @@ class supervisor_loop {
     }
   }
 
-  /// Tells work from daemons by the session, because a daemon starts its own. The process group is less reliable,
-  /// because timeout(1) and `set -m` leave it. su(1) starts a session too, but that session's leader has exited, and
-  /// the work has kept the standard error that a daemon would close.
+  /// Checks whether the command has left processes that are not daemons. A daemon is recognized by having its own session.
+  /// The process group would be less reliable, because timeout(1) and `set -m` change it. su(1) starts a session too, but
+  /// that session's leader has exited, and its processes keep the standard error that a daemon would close.
   void follow_work() {
     const auto all = list_descendants(lookup_);
     const auto work = std::ranges::find_if(all, [&](const process_info& one) {
@@ -185,8 +186,8 @@ class supervisor_loop {
 
   [[nodiscard]] bool may_stop_late() const { return !job_->paused && boot_clock::now() < job_->late_stops_until; }
 
-  /// su(1) stops itself when it learns that its child has stopped, which can be after we have continued both.
-  /// @return true if only such parents were stopped.
+  /// Continues wrappers that have stopped late. su(1) stops itself when it learns that its child has stopped, which can be
+  /// after the supervisor has continued both. @return true if only such parent processes were stopped.
   bool continue_late_wrappers() {
     if (!may_stop_late()) return false;
     const auto all = list_descendants(lookup_);
@@ -207,8 +208,8 @@ class supervisor_loop {
     return terminal_.lent() && std::ranges::any_of(list_descendants(lookup_), is_in_front);
   }
 
-  /// The kernel reports a stop only to the parent. A wrapper such as timeout(1) or su(1) does not stop with SIGTTIN when its
-  /// child does, so on_stop() never learns that the child needs the terminal.
+  /// Lends the terminal to a stopped descendant. The kernel reports a stop only to the parent, and a wrapper such as
+  /// timeout(1) or su(1) does not stop with its child. So on_stop() never learns that the child needs the terminal.
   void lend_to_stopped_descendant() {
     const auto is_stopped = [this](const process_info& one) { return one.stopped && one.pid != job_->pid; };
     if (std::ranges::none_of(list_descendants(lookup_), is_stopped) || !terminal_.lend(job_->pid)) return;
@@ -252,12 +253,13 @@ class supervisor_loop {
     // While the command runs, it decides what to pass on to other process groups. Programs such as timeout(1) forward
     // SIGTERM, so their children would otherwise receive it twice.
     const bool is_for_all = signal == SIGSTOP || signal == SIGCONT || (signal == SIGTERM && policy_.sweeping());
-    // The list comes first, so that it does not contain the processes that a signal handler starts to clean up.
+    // List the processes before signalling, so that the list omits those that a signal handler starts to clean up.
     const auto others = is_for_all ? list_descendants(lookup_) : std::vector<process_info>();
     const bool is_repeated = signal == SIGTERM && is_for_all && job_->group_terminated;
     const bool group_signalled = is_repeated || signal_group(signal);
     if (signal == SIGTERM) job_->group_terminated = group_signalled;
-    if (!is_for_all && !group_signalled && !job_->wait_status) ::kill(job_->pid, signal);  // it is in another group
+    // The command has moved to another process group.
+    if (!is_for_all && !group_signalled && !job_->wait_status) ::kill(job_->pid, signal);
     for (const auto& process : others) {
       // The supervisor of a nested zkr keeps running, so that it kills its command when its own lease ends.
       if (signal == SIGSTOP && process.name == supervisor_name) continue;
@@ -278,7 +280,8 @@ class supervisor_loop {
     if (job_->cut_off || job_->killing || (is_expected && signal != SIGKILL)) return;
     auto leftovers = list_descendants(lookup_);
     const bool running = std::any_of(leftovers.begin(), leftovers.end(), [](const auto& one) { return !one.zombie; });
-    if (running || leftovers.empty()) job_->cut_off = std::move(leftovers);  // empty: /proc does not show them
+    // The list is empty if /proc does not show the leftover processes.
+    if (running || leftovers.empty()) job_->cut_off = std::move(leftovers);
   }
 
   /// @return false if the command's process group may no longer exist, in which case its ID may have been reused.

@@ -12,7 +12,7 @@ namespace zkr::cli {
 
 /// How often SIGKILL is repeated while descendants remain, because one of them may have forked meanwhile.
 inline constexpr int kill_interval_ms = 10;
-/// The same interval after the survivors have been reported.
+/// Replaces `kill_interval_ms` once the processes that survive SIGKILL have been reported.
 inline constexpr int survivor_kill_interval_ms = 250;
 
 /// Another zkr, which lends the terminal to its command on demand.

@@ -56,7 +56,7 @@ struct overview_request {
     auto found = survey_recipes(with, path);
     for (const auto& [recipe, least] : expected) found.expect(with, recipe, least);
     if (path == "/" || !expected.empty() || !found.recipes.empty() || !found.findings.empty()) return found;
-    // An election whose candidates have all left is an empty znode that has had children.
+    // An empty znode that has had children is probably an election whose candidates have all left.
     if (const auto stat = with.exists(path); stat && stat->num_children == 0 && stat->cversion != 0) {
       found.findings.push_back({recipe_level::problem, "missing", path, "all processes have left",
                                 "if this is an election without candidates, start one; to monitor a lock that may be "

@@ -19,8 +19,9 @@ struct recipe_sample {
 
 bool is_plain_lock(const recipe_status& recipe) { return recipe.kind() == "lock" || recipe.kind() == "semaphore"; }
 
-/// Applications create locks by the thousand. A healthy one gets only the room that the other recipes leave, and does not
-/// count as omitted, because that would turn off the alerts for missing recipes.
+/// Whether the recipe has priority under the limit on the number of series. Applications create locks by the thousand, so a
+/// healthy lock gets only the series that other recipes leave. A dropped healthy lock does not count as omitted, because
+/// that would turn off the alerts for missing recipes.
 bool needs_room(const recipe_status& recipe) { return !is_plain_lock(recipe) || !recipe.findings.empty(); }
 
 /// Collects the series of one recipe.
@@ -108,7 +109,8 @@ recipe_sample finding_sample(const std::string& path, const recipe_finding& find
           1};
 }
 
-/// One recipe can have a finding many times, such as one for each drained member, but a series must appear once.
+/// Returns one sample for each kind of finding. A recipe can have a finding many times, such as once for each drained
+/// member, but a series must appear only once.
 std::vector<recipe_sample> finding_samples(const recipe_status& recipe) {
   std::vector<recipe_sample> all;
   std::set<std::string_view> codes;

@@ -139,7 +139,8 @@ Examples:
   zkr partitions /app/crawlers --drain host-2 --wait --timeout 5m
   zkr partitions /app/crawlers --grow 32)";
 
-/// The library accepts any ID, so that the call can be repeated. Here, an unknown ID is more likely a typing error.
+/// Undrains a member, but rejects an unknown ID, which is probably a typing error. The library itself accepts any ID, so
+/// that its call can be retried.
 result<void> undrain_known_member(partition_admin& admin, const partitions_arguments& given, const call_options& wait) {
   const auto map = admin.status(wait);
   if (!map) return map.error();
@@ -179,7 +180,7 @@ std::string advice_after_timeout(const partition_map& map, const std::string& pa
 
 int print_partitions(client& with, partition_admin& admin, const partitions_arguments& given, duration timeout) {
   const auto deadline = deadline_after(boot_clock::now(), timeout);
-  // A reading is not atomic, so one reading of a settled group is not enough.
+  // The status is not read atomically, so the group must appear stable in two successive reads.
   for (bool was_at_rest = false;; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
     const auto map = admin.status(operation_wait(with));
     if (!map) return print_error(map.error());

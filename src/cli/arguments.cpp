@@ -70,7 +70,7 @@ bool names_queue_action(const CLI::App& app, const std::vector<std::string>& arg
   return next < arguments.size() && arguments[next] == action;
 }
 
-/// Hides an argument's special form from the parser. No argument can contain this character.
+/// A marker that stops the parser from interpreting an argument's special syntax. No real argument can contain NUL.
 constexpr char literal_mark = '\0';
 
 void restore_literal_values(CLI::App& app) {

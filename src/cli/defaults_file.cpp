@@ -106,15 +106,16 @@ class defaults_reader final : public CLI::ConfigINI {
 
   /// Whether a typed option excludes this default. Only typed options have values while the parser reads the file.
   static bool is_overridden(const CLI::Option& option) {
-    // These defaults are never overridden. Without one of them, the command would make a write that the file forbids,
-    // or use a different recipe than its peers.
+    // The command line never overrides these defaults. If one were dropped, the command would make a write that the file
+    // forbids, or use a different recipe than its peers.
     constexpr std::array binding{"claim",   "dry-run", "observe", "own-pattern",
                                  "permits", "service", "shared",  "version"};
     return std::ranges::none_of(binding, [&option](const char* name) { return option.check_lname(name); }) &&
            std::ranges::any_of(option.get_excludes(), [](const CLI::Option* other) { return other->count() != 0; });
   }
 
-  /// As a list, `[ ! -e FILE ]` would lose its brackets and become another command.
+  /// Whether the value is a shell test such as `[ ! -e FILE ]`. Parsed as a list, it would lose its brackets and become
+  /// another command.
   static bool is_unquoted_shell_test(const CLI::Option& option, std::string_view value) {
     return takes_shell_command(option) && value.starts_with('[');
   }
@@ -123,7 +124,7 @@ class defaults_reader final : public CLI::ConfigINI {
     return option.get_items_expected_max() > 1 || option.get_multi_option_policy() == CLI::MultiOptionPolicy::TakeAll;
   }
 
-  /// The parser has opened the file already, and a named pipe cannot be opened a second time.
+  /// Reads the file from the parser's open stream, because a named pipe cannot be opened a second time.
   static result<std::string> text_of(std::istream& from) {
     std::string saved;
     std::array<char, 4096> piece{};

@@ -24,7 +24,8 @@ struct command_group {
 /// Returns the part of a usage line that follows the command's name, such as "[OPTIONS] PATH".
 [[nodiscard]] std::string usage_arguments(const CLI::App& command);
 
-/// A man page also says which options exclude each other, and has the notes of a command only once for its subcommands.
+/// The kind of help text. A man page also says which options exclude each other, and prints a command's notes only once for
+/// all its subcommands.
 enum class help_form { brief, man_page };
 
 struct option_group {

@@ -11,10 +11,10 @@ namespace zkr::cli {
 /// zkCli.sh. The text is empty if there is no such advice.
 [[nodiscard]] std::string suggest_command(const CLI::App& parent, std::string_view word);
 
-/// The same for the options of `command` and the global options. `word` has its hyphens, but no value.
+/// Like suggest_command(), for the options of `command` and the global options. `word` has its hyphens, but no value.
 [[nodiscard]] std::string suggest_option(const CLI::App& command, std::string_view word);
 
-/// The same for a key in the file of defaults, which can name only an option of its own section.
+/// Like suggest_command(), for a key in the file of defaults. A key can name only an option of its own section.
 [[nodiscard]] std::string suggest_key(const CLI::App& command, std::string_view key);
 
 /// Returns the whole message for a word that is not a subcommand of `parent`.

@@ -24,8 +24,8 @@
 namespace zkr::cli {
 namespace {
 
-// COMMAND's words count too, because they may run another zkr. A password can contain any character, so it ends only with
-// its word.
+// Hide secrets in COMMAND's arguments too, because COMMAND may run another zkr. A password can contain any character, so it
+// extends to the end of the argument.
 /// Overwrites the credentials in the arguments of this process, which every user of the host can read with ps. Call it
 /// after copying the arguments, and before forking.
 void erase_credentials_from_title(int argc, char** argv) noexcept {

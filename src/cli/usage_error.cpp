@@ -52,7 +52,8 @@ std::optional<int> reject_help_after_program(const CLI::App& app, const std::vec
   return std::nullopt;
 }
 
-/// The parser takes the value of an unknown option for a positional argument.
+/// Whether the parser's error names a positional argument. The real cause may be an unknown option, whose value the parser
+/// takes for a positional argument.
 bool blames_positional(const CLI::App& command, std::string_view message) {
   return std::ranges::any_of(command.get_options(), [message](const CLI::Option* option) {
     return option->get_positional() && message.starts_with(option->get_name() + ":");

@@ -80,9 +80,10 @@ void sim_ensemble::find_master(sim_member& observer) {
   observer.later(world_.clock.now() + between_attempts, [this, &observer] { find_master(observer); });
 }
 
-// One election attempt. The server follows a reachable leader that is not behind it. Otherwise it becomes the leader if
-// it has the best history in a quorum of looking servers. A new leader can be overtaken before its first follower
-// acknowledges it, because its voters may meanwhile follow another leader and hold what that one has committed.
+// Makes one election attempt. The server follows a reachable leader whose history is not older than its own. Otherwise the
+// server becomes the leader if it has the best history in a quorum of looking servers. A new leader can still be replaced
+// before its first follower acknowledges it, because its voters may meanwhile follow another leader and hold the
+// transactions which that leader has committed.
 void sim_ensemble::try_once(sim_member& who) {
   if (has_master(who.id())) return find_master(who);
   const auto history = [](const sim_member& of) { return std::pair(of.epoch(), of.last_zxid()); };

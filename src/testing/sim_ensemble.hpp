@@ -40,7 +40,7 @@ class sim_ensemble final : public sim_quorum {
 
   std::vector<sim_log> snapshots_;
   sim_wires wires_;
-  // Declared last, because they use the wires to hang up when they are destroyed.
+  // The members are declared last, because their destructors use the wires to close their connections.
   std::vector<std::unique_ptr<sim_member>> members_;
 };
 

@@ -57,7 +57,8 @@ void held_write::hold(std::size_t server) {
   followed_ = ensemble_.member(server).followed();
   ensemble_.wires().stall(stalled_, followed_);
   if (!options_.steered) return;
-  // An observer and its follower count as the same session owner, so no abandoned handshake is needed.
+  // The held write is applied only if its server owns the session, so the client first sends a handshake there and abandons
+  // it. An observer needs no such handshake, because it counts as the same owner as the follower that it follows.
   process_.host().detours =
       ensemble_.has_master(server) ? std::vector{followed_} : std::vector{server, healthy_server()};
 }

@@ -17,10 +17,10 @@ void move_to_server(simulation::process& one, std::size_t server);
 struct held_write_options {
   std::size_t skip = 0;         ///< How many matching writes pass first.
   std::string containing = {};  ///< A write matches only if it contains these bytes, such as a path.
-  /// If true, the connection breaks at once, and a load balancer chooses the next servers so that the write can be applied.
-  /// Otherwise the client has to notice the stall, and to find another server.
+  /// If true, the connection breaks at once, and the client is routed to servers in an order that lets the held write be
+  /// applied later. If false, the client has to notice the stall and find another server itself.
   bool steered = true;
-  /// If it is set, the stall ends when this many further writes have passed, and the next one arrives at its server.
+  /// If set, this many further writes pass, and the stall ends when the next write arrives at its server.
   std::optional<std::size_t> release_after = std::nullopt;
 };
 
@@ -37,7 +37,7 @@ class held_write {
 
   /// Whether a write is waiting in the stalled server.
   [[nodiscard]] bool holds() const noexcept { return holds_; }
-  /// Ends the stall, so that the abandoned handshakes overtake the write. No later write is held.
+  /// Ends the stall. The handshakes that the client has abandoned reach the leader before the write. No later write is held.
   void release();
 
  private:

@@ -21,7 +21,8 @@ struct sim_host final : detail::work_owner {
     bool refused = false;  ///< New connections are closed immediately, but nothing is lost.
   };
 
-  /// Sees a frame just before its server does. If it returns true, the connection breaks after that frame.
+  /// A function that sees each frame just before the server does. If it returns true, the connection breaks after that
+  /// frame.
   using tap = std::function<bool(std::size_t server, std::string_view frame, bool is_handshake)>;
 
   bool dead = false;
@@ -36,17 +37,17 @@ struct sim_host final : detail::work_owner {
   std::optional<std::size_t> lose_reply_after = std::nullopt;
   std::size_t throttle_after = 0;  ///< How many requests pass before the next `to_throttle` are rejected.
   std::size_t to_throttle = 0;
-  errc rejection = errc::throttled;  ///< The error of those requests. Only the sweep changes it.
+  errc rejection = errc::throttled;  ///< The error with which those requests are rejected.
   std::size_t bytes_per_second = 0;  ///< See simulation_options::bytes_per_second.
   bool deaf = false;                 ///< The frames that servers send to it are dropped.
   login_failure logins = login_failure::none;
   bool handlers_blocked = false;  ///< The handlers of its clients wait in `blocked_handlers`.
   std::vector<unique_function<void()>> blocked_handlers = {};
   duration handshake_delay = {};  ///< How long its handshakes wait at the servers.
-  std::size_t connections = 0;    ///< How many it has tried to open.
+  std::size_t connections = 0;    ///< The number of connection attempts.
   bool knows_ensemble = false;    ///< See sim_names::route().
   std::vector<std::weak_ptr<tap>> taps = {};
-  /// A load balancer sends its next connections to these servers, whichever address they ask for.
+  /// The process's next connections go to these servers, whichever address it asks for, as if through a load balancer.
   std::vector<std::size_t> detours = {};
 
   void run(unique_function<void()>& work) override {

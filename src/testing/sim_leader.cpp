@@ -200,7 +200,7 @@ bool sim_leader::is_alive(backend::session_id which) const {
   return processor_->sessions().find(which) != nullptr && !closing_.contains(which);
 }
 
-// The processor keeps only one connection of a session open. Changing to another must not renew the session.
+// The processor keeps only one connection of a session open. Switching to another connection must not renew the session.
 void sim_leader::reopen(client_connection& which) {
   const auto before = *processor_->sessions().find(which.session);
   auto last_renewal = world_.instant_of(self_.id());
@@ -310,7 +310,8 @@ void sim_leader::arm_expiry() {
   }
 }
 
-// Marks all sessions of a bucket at once, and closes them one by one, after the requests that have already arrived.
+// Marks all sessions of an expiry bucket as closing, and closes them one by one, after the requests that have already
+// arrived.
 void sim_leader::end_sessions() {
   constexpr duration most_for_one = std::chrono::microseconds(200);
   auto when = world_.clock.now();

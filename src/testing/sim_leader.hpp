@@ -43,11 +43,11 @@ class sim_leader final : private backend::journal {
   ~sim_leader() override;
 
   [[nodiscard]] std::int64_t epoch() const noexcept { return epoch_; }
-  /// Whether a looking server may follow this leader.
+  /// Whether a server in the LOOKING state may follow this leader.
   [[nodiscard]] bool takes_followers() const noexcept { return !established_ || has_quorum(); }
   void on_message(std::size_t from, sim_message& what);
 
-  // These handle the leader's own clients and those of its followers.
+  // These functions serve the leader's own clients and the clients of its followers.
   void handshake(std::size_t member, backend::connection_id from, const std::string& frame);
   void request(std::size_t member, backend::connection_id from, const std::string& frame);
   [[nodiscard]] bool touch(backend::session_id which, duration timeout);
@@ -120,7 +120,7 @@ class sim_leader final : private backend::journal {
   std::map<desk_key, client_connection> desks_;
   std::map<backend::session_id, std::size_t> owners_;
   int occupations_ = 0;
-  std::deque<queued_request> queue_;  ///< It is empty unless the leader is occupied.
+  std::deque<queued_request> queue_;  ///< Only occupy() makes requests wait here.
   std::vector<std::shared_ptr<sim_entry>> fresh_;
   std::vector<waiting_sync> syncs_;
   std::set<backend::session_id> closing_;  ///< Sessions that have timed out, but whose close is not proposed yet.

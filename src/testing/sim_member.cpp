@@ -166,7 +166,7 @@ void sim_member::receive(backend::connection_id from, const std::string& frame, 
   const auto decides = decision_for(header.type);
   if (!heard_of(found->second, decides == decision::leader)) return;
 
-  // A server rejects an unknown request as soon as it reads it, ahead of earlier requests that wait for the leader.
+  // A server rejects a request of an unknown type immediately, ahead of earlier requests that wait for the leader.
   if (!serving_.behavior().knows(header.type)) {
     serving_.receive(from, frame, world_.instant_now());
     return;
@@ -174,7 +174,8 @@ void sim_member::receive(backend::connection_id from, const std::string& frame, 
   if (throttles_ && can_be_throttled(header.type)) rejection = errc::throttled;
   const bool elsewhere =
       rejection == errc::ok && (decides == decision::leader || (decides == decision::sync && leader_ == nullptr));
-  // Logins have no turn: they are answered as they are read, ahead of what others decide, and are never throttled.
+  // An auth request is not queued. It is answered immediately, ahead of requests that wait for the leader, and never
+  // throttled.
   if (decides == decision::leader_too) {
     serving_.receive(from, frame, world_.instant_now());
   } else {
@@ -357,7 +358,7 @@ void sim_member::on_message(std::size_t from, sim_message& what) {
   of_.has_output(id_);
 }
 
-// The activity of the observer's clients waits here for the leader's next ping.
+// Forwards an observer's message to the leader. The observer's session renewals stay here until the leader's next ping.
 void sim_member::relay_to_leader(std::size_t observer, sim_message& what) {
   if (what.what == kind::follow) observers_[observer] = what.stream;
   const auto known = observers_.find(observer);

@@ -41,12 +41,12 @@ class sim_member final : public sim_leader_host {
   // A dead server accepts messages without processing them.
   [[nodiscard]] bool takes_messages() const noexcept { return !running_ || !paused_; }
   [[nodiscard]] bool serves() const noexcept { return serves_; }
-  /// The server that it follows, or has followed last.
+  /// The leader that this server follows, or has followed last.
   [[nodiscard]] std::size_t followed() const noexcept { return followed_; }
   [[nodiscard]] sim_leader* leadership() noexcept { return leader_.get(); }
   [[nodiscard]] const sim_log& log() const noexcept override { return log_; }
   [[nodiscard]] std::int64_t last_zxid() const noexcept override { return log_.empty() ? 0 : log_.back()->zxid(); }
-  /// The epoch of the last leader whose history it has.
+  /// The epoch of the last leader from which this server has received the history.
   [[nodiscard]] std::int64_t epoch() const noexcept { return epoch_; }
   void on_message(std::size_t from, sim_message& what);
   void lead(std::int64_t epoch);
@@ -55,7 +55,7 @@ class sim_member final : public sim_leader_host {
   void leave() override;
   void kill();
   void start();
-  /// Replaces its data with a committed log. It must have been killed.
+  /// Replaces the server's data with a committed log. The server must have been killed.
   void restore(const sim_log& log, std::int64_t epoch);
   /// The part of its log that it has applied.
   [[nodiscard]] sim_log applied_log() const {

@@ -17,7 +17,8 @@
 
 namespace zkr::testing {
 
-/// The host names and addresses of the simulated servers, their name server, and another ensemble that inherits old addresses.
+/// Models DNS for the simulated servers: their host names and addresses, and another ensemble that inherits their old
+/// addresses.
 class sim_names {
  public:
   /// `has_output` is called when the other ensemble has something to send.
@@ -28,7 +29,7 @@ class sim_names {
   [[nodiscard]] sim_server& closed_port() noexcept { return closed_port_; }
 
   [[nodiscard]] static std::string host_list(const std::vector<std::size_t>& servers);
-  /// Looks the names up on virtual time.
+  /// Resolves the names in simulated time.
   void look_up(const std::vector<transport::server_name>& servers,
                std::function<void(const transport::lookup_progress&)> report);
   /// Returns the number under which the network knows the server at `ip`.

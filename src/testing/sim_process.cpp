@@ -22,7 +22,8 @@ class host_scheduler final : public scheduler {
   }
   bool cancel(timer which) noexcept override {
     if (late_cancels_ == 0 || random_() % 100 >= static_cast<unsigned>(late_cancels_)) return world_.cancel(which);
-    // The timer's thread may be waiting for a CPU while other threads, including the reaper, keep running.
+    // The cancellation comes too late: the timer's thread may be waiting for a CPU while the process's other threads keep
+    // running.
     world_.cancel_late(which, std::chrono::microseconds(random_() % 20'000));
     return false;
   }
@@ -157,7 +158,7 @@ void sim_process::block_handlers(bool on) {
   host_->handlers_blocked = on;
 }
 
-/// The companion is a process on the same host, which resumes the session and closes it.
+/// Models `close_on_crash` with a companion process on the same host, which resumes the session and closes it.
 void sim_process::start_companion(const detail::client_core& of) {
   const auto ticket = client_access::ticket(of);
   if (!ticket) return;

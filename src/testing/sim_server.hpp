@@ -25,7 +25,8 @@ inline void reject_request(backend::processor& server, backend::connection_id to
   server.answer(to, reply);
 }
 
-/// The next transaction of `server`, which keeps a znode's data and sets its version. It refers to the znode's memory.
+/// Returns a transaction for `server` that sets a znode's version and keeps its data. The result points into the znode's
+/// memory.
 [[nodiscard]] inline std::optional<backend::transaction> version_change(const backend::processor& server,
                                                                         std::string_view path, std::int32_t version,
                                                                         backend::instant at) {

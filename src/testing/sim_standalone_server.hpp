@@ -41,7 +41,7 @@ class sim_standalone_server final : public sim_server {
  private:
   struct snapshot {
     backend::database znodes;
-    /// Their timeouts in ms. The map is ordered, because sessions expire in the order in which they are added.
+    /// The timeout of each session in ms. The map is ordered, because sessions expire in the order in which they are added.
     std::map<backend::session_id, std::int32_t> sessions;
   };
 

@@ -91,7 +91,7 @@ class narrow_link final : public wire::stream, public std::enable_shared_from_th
     send_packet();
     report_room();
   }
-  /// The underlying network carries only whole frames.
+  /// Collects the sent bytes into frames, because the underlying network carries only whole frames.
   void pass_on(std::size_t bytes) {
     sent_.append(send_buffer_, 0, bytes);
     send_buffer_.erase(0, bytes);
@@ -109,7 +109,7 @@ class narrow_link final : public wire::stream, public std::enable_shared_from_th
   std::string arrived_;
   std::string send_buffer_;
   std::size_t sending_ = 0;  ///< The size of the packet that is leaving the send buffer.
-  std::string sent_;         ///< The start of a frame.
+  std::string sent_;         ///< The sent bytes of a frame that is still incomplete.
   bool has_written_ = false;
   bool is_over_ = false;
   handler readable_;

@@ -40,12 +40,12 @@ struct sim_world {
   settings rules;
   time_point started = clock.now();
   sim_counters counters = sim_counters(rules.first_sequence);
-  /// The shortest timeout that a server with a limit has negotiated for each session that reconnected to it.
+  /// For each session that has reconnected to a server with a lower timeout limit, the shortest timeout that was negotiated.
   std::map<std::int64_t, duration> shortened_sessions = {};
   /// How far the wall clock of each server is ahead of the true time.
   std::map<std::size_t, duration> wall_offsets = {};
-  /// A pending operation never completes if its process crashes or the simulation ends, so the simulation frees it
-  /// through its client.
+  /// All clients. A pending operation never completes if its process crashes or the simulation ends, so the simulation uses
+  /// this list to free such operations.
   detail::weak_list<detail::client_core> clients = {};
 
   /// The settings of one server.

@@ -58,7 +58,7 @@ class simulation::world {
 // NOLINTNEXTLINE(performance-unnecessary-value-param): the signature is part of the released interface
 simulation::simulation(simulation_options options) : world_(std::make_unique<world>(options)) {}
 simulation::~simulation() {
-  // This passes the work that the processes hold back to the clock, which drops it below.
+  // Resuming the processes moves their waiting work and handlers to the clock's queue, which is cleared below.
   for (const auto& one : world_->processes) {
     one->block_handlers(false);
     one->resume();
@@ -245,7 +245,7 @@ std::size_t simulation::most_watchers(std::string_view prefix) const {
   std::map<std::string_view, std::size_t> watchers;
   const auto count = [&](const sim_server& at) {
     for (const auto& [path, who] : at.serving().watched().data().listing()) {
-      // A pause is meant to wake every candidate.
+      // The znodes that pause an election are left out, because every candidate is meant to watch them.
       if (path.starts_with(prefix) && !detail::belongs_to_pause(path)) watchers[path] += who.size();
     }
   };

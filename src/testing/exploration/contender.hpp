@@ -16,10 +16,10 @@ class contender final : public participant {
             std::size_t number);
 
   [[nodiscard]] state now() const noexcept override;
-  /// The last fencing token that its observer has received.
+  /// The last fencing token that this contender has received as an observer of the recipe.
   [[nodiscard]] std::optional<std::int64_t> observed() const noexcept { return observed_; }
 
-  // The steps of a schedule. Those with a result return whether they had an effect.
+  // These functions perform the steps of a schedule. A bool result says whether the step had an effect.
   bool acquire(duration timeout, grant_mode mode);
   bool withdraw();
   bool release();
@@ -32,16 +32,16 @@ class contender final : public participant {
 
   /// Checks the grant, and returns whether it is held.
   bool look();
-  /// Whether each of its uncancelled subscriptions last reported `count` writes.
+  /// Whether each subscription of watch_writes() that is not cancelled last reported `count` writes.
   [[nodiscard]] bool sees_writes(std::size_t count) const {
     return seen_[0] == count && (cancelled_ || seen_[1] == count);
   }
-  /// The time by which its pending acquisition must complete.
+  /// The time by which the pending acquisition must complete.
   [[nodiscard]] time_point due() const noexcept { return paused() || dead() ? no_deadline : due_; }
   [[nodiscard]] std::int64_t token() const noexcept { return grant_.fencing_token(); }
-  /// The znode of its grant, held or not. It is empty without a grant.
+  /// The znode of the contender's grant, even if the grant is no longer held. The path is empty if there is no grant.
   [[nodiscard]] const std::string& znode() const noexcept { return grant_.path(); }
-  /// The znode that renewals of its grant check. It must have a grant.
+  /// The znode that each lease renewal of the grant checks. The contender must have a grant.
   [[nodiscard]] const std::string& guard() const noexcept;
   /// How many of its acquisitions have failed because a sequence counter was exhausted.
   [[nodiscard]] std::size_t exhausted() const noexcept { return exhausted_; }
@@ -63,7 +63,7 @@ class contender final : public participant {
   bool cancelled_ = false;
   grant grant_;
   grant_mode mode_ = grant_mode::exclusive;  ///< The mode of grant_, or of the pending acquisition.
-  bool ended_ = false;                       ///< grant_ has been seen to have ended.
+  bool ended_ = false;                       ///< The contender has noticed that grant_ has ended.
   std::size_t exhausted_ = 0;
   std::stop_source stop_;
   std::optional<std::size_t> acquiring_;

@@ -15,9 +15,10 @@ exploration_schedule with_operator(exploration_schedule drawn) {
   if (random.one_in(4)) {
     drawn.world.first_sequence = std::numeric_limits<std::int32_t>::max() - static_cast<std::int32_t>(random.below(12));
   }
-  // The lease rule needs a timeout of somewhat more than two ticks (exploration_bounds::least_ticks).
+  // A lease needs a session timeout of somewhat more than two ticks (exploration_bounds::least_ticks).
   const auto shortest = std::chrono::ceil<std::chrono::milliseconds>(drawn.world.tick_time * 5 / 2);
-  // No lease lasts if a write, which takes six messages, is too slow for the timeout. The slowest network needs all of it.
+  // The session timeout must also leave time for lease renewals, each of which takes six messages. On the slowest network,
+  // that takes the whole of `timeout`.
   const auto for_network = std::min<duration>(timeout, 50 * drawn.world.most_latency);
   if (drawn.world.servers > 1 && timeout > shortest && !random.one_in(3)) {
     for (std::size_t i = 0; i < drawn.world.servers; ++i) {
@@ -28,7 +29,7 @@ exploration_schedule with_operator(exploration_schedule drawn) {
   }
   const auto breaks = drawn.steps.empty() ? 0 : 1 + random.below(4);
   for (std::size_t i = 0; i < breaks; ++i) {
-    // Place the break shortly after a step, so that it coincides with that step's fault.
+    // `zkr break` runs shortly after a random step, so that it coincides with that step's fault.
     const auto near = drawn.steps[random.below(drawn.steps.size())].at;
     operator_break one{.at = near + random.of_any_size(timeout), .whom = random.below(drawn.contenders)};
     one.forced = random.one_in(3);
@@ -67,13 +68,13 @@ void simulated_operator::start(const operator_break& what, const contender& hold
   if (what.dies_after > duration::zero()) run.dies_at = world_.now() + what.dies_after;
   if (what.lost_reply != 0) world_.lose_next_reply(process, what.lost_reply - 1);
 
-  // The operator knows only the limit of the server that the tool happens to reach.
+  // `zkr break` knows only the maximum session timeout of the server that it happens to connect to.
   detail::break_request request{.path = holder.znode(),
                                 .longest_session = [&run] { return run.connection.session().timeout; }};
   if (holder.guard() != request.path) {
     request.epoch_path = holder.guard();
   } else if (what.ignored) {
-    // Another client erases the first mark, as Curator's Revoker does.
+    // Another client overwrites the first mark that `zkr break` writes into the holder's znode, as Curator's Revoker does.
     request.on_asked = [&run, path = request.path] { run.connection.async_set(path, "__REVOKE__", any_version, {}); };
   }
   if (what.forced) request.lease = schedule_.session_timeout;

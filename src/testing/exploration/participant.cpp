@@ -190,7 +190,7 @@ void participant::trace_lease() {
   server_ = process_.server().value_or(server_);
   const auto end = client_access::lease_end(client_);
   const auto before = std::exchange(lease_end_, end);
-  // The leader itself creates a session, so the first lease is covered on any server.
+  // The ZooKeeper leader itself creates a session, so the session's first lease is safe even on an observer.
   const auto session = client_.session().id;
   const bool is_first = std::exchange(leased_session_, session) != session;
   const bool is_voter = server_ + world.observers < world.servers;
@@ -204,7 +204,7 @@ bool participant::has_excused_lease() const {
 
 void participant::look_at_lease() {
   trace_lease();
-  // A restore can bring a session back.
+  // The restore of a snapshot can bring an expired session back.
   if (gone_ != 0 && (dead_ || closed_ || client_.session().id != gone_ || world_.has_session(gone_))) gone_ = 0;
   if (gone_ != 0 && client_access::lease_in_force(client_, covered_until_)) into_.judge().outlived();
 }

@@ -36,8 +36,8 @@ class recorder {
   referee& judge_;
 };
 
-/// A process with a client, to which faults happen. Subclasses define what it does with the client. When its process
-/// dies, a new participant replaces it, but this object is kept until the end of the run.
+/// A simulated process with a client, into which faults are injected. Subclasses define how the client is used. When the
+/// process dies, a new participant replaces this one, but this object is kept until the end of the run.
 class participant {
  public:
   participant(const exploration_schedule& schedule, simulation& world, recorder& into, std::size_t number);
@@ -52,17 +52,17 @@ class participant {
   [[nodiscard]] operations& client() noexcept { return client_; }
   [[nodiscard]] bool able() const noexcept { return !dead_ && !closed_ && pauses_ == 0; }
 
-  // The steps of a schedule. Each returns whether it had an effect.
+  // These functions perform the steps of a schedule. Each returns whether the step had an effect.
   bool close();
   bool open();
   bool crash();
   bool pause();
   bool resume();
 
-  /// Checks whether its own session is gone. Call it after the servers have expired sessions.
+  /// Checks whether the servers still have the participant's session. Call it after the servers have expired sessions.
   void look_for_session();
-  /// Whether its session has expired, and its lease is valid only because of renewals through an observer behind a
-  /// follower. docs/recipes/promises.md does not cover such a lease, so its grants need not exclude other holders.
+  /// Whether the session has expired, and the lease is still valid only because it was renewed through an observer that
+  /// follows a follower. docs/recipes/promises.md does not guarantee mutual exclusion for such a lease.
   [[nodiscard]] bool has_excused_lease() const;
   /// The rate of a participant's clock relative to the simulation's.
   [[nodiscard]] static double clock_rate(const exploration_schedule& in, std::size_t number) {
@@ -91,7 +91,7 @@ class participant {
 
   /// Reports a violation unless the faults of the run explain the loss.
   void demand_cause(const std::string& lost);
-  /// Records how much of the lease does not depend on an observer behind a follower.
+  /// Updates `covered_until_`. Renewals through an observer that follows a follower do not count.
   void trace_lease();
 
   const exploration_schedule& schedule_;
@@ -105,8 +105,8 @@ class participant {
   std::int64_t gone_ = 0;   ///< Its session, if the servers have expired it and the client does not know yet.
   std::size_t server_ = 0;  ///< The server of its latest connection.
   std::int64_t leased_session_ = 0;
-  time_point lease_end_ = time_point::min();  ///< At the last check, by the client's clock.
-  time_point covered_until_ = no_deadline;    ///< The guarantee covers the lease until then.
+  time_point lease_end_ = time_point::min();  ///< The lease's end at the last check, by the client's clock.
+  time_point covered_until_ = no_deadline;    ///< The lease's end without renewals through a ZooKeeper observer.
   std::vector<std::size_t> tasks_;
   bool closed_ = true;
   bool dead_ = false;

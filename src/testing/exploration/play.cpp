@@ -130,7 +130,7 @@ class player final : public stage {
     }
   }
 
-  /// Checks that deleting a znode wakes only the contenders that wait behind it, and the observers.
+  /// Checks that deleting a znode wakes only the contenders that are queued after it, and the recipe's observers.
   void look_for_herds() {
     for (const auto& prefix : recipe_.own_nodes) {
       const auto most = world_.most_watchers(prefix);
@@ -157,12 +157,13 @@ class player final : public stage {
     (void)here_[number]->acquire({}, mode_of(number));
   }
 
-  /// The mode of the acquisitions that no step requests. Every second contender is a reader.
+  /// Returns the mode for an acquisition that is not a step of the schedule. Every second contender is a reader.
   [[nodiscard]] static grant_mode mode_of(std::size_t number) {
     return number % 2 == 0 ? grant_mode::exclusive : grant_mode::shared;
   }
 
-  /// A client's next write would make it reconnect and find its strays. An idle client must find them too.
+  /// Makes all contenders withdraw and release, and checks that no ephemeral znode remains. A client must delete the znodes
+  /// of its abandoned creates even while it is idle, and not only when its next write makes it reconnect.
   void everybody_rests() {
     std::string stray;
     std::int64_t seen = -1;
@@ -229,10 +230,12 @@ class player final : public stage {
           token = one->token();
           since = world_.now();
         }
-        // A grant may end early, because its lease started at the session's last renewal.
+        // A grant may end early, because its lease counts from the session's last renewal. The contender then acquires
+        // again.
         if (one->now() == contender::state::stale && one->acquire({}, grant_mode::exclusive)) token = 0;
       }
-      // Servers that have lost their data reject the observer until it declares its session lost by its own clock.
+      // Servers that have lost their data reject the observing client until that client gives up its session. The time limit
+      // therefore counts only while the client is connected.
       if (here_[0]->session() != session_state::connected) since = world_.now();
       if (token != 0 && world_.now() > std::max(since, caught_up_) + bounds_.convergence) {
         judge_.broken("convergence", "an observer does not see the current holder");
@@ -244,7 +247,7 @@ class player final : public stage {
     }
   }
 
-  /// Checks that the subscriptions see all writes, now that writing has stopped.
+  /// Checks that the subscriptions of contender::watch_writes() see all writes, now that writing has stopped.
   void spectators_agree() {
     const auto agree = [&] { return here_[0]->sees_writes(world_.nodes("/w/").size()); };
     if (!until(agree, recovery()) && !failed()) {

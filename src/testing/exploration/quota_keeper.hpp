@@ -27,7 +27,7 @@ namespace zkr::testing {
   return writes;
 }
 
-/// An operator who sets and lifts a quota, and repeats that after a lost request or a restore.
+/// Simulates an operator who sets and lifts a quota, and retries after a lost request or the restore of a snapshot.
 class quota_keeper {
  public:
   quota_keeper(simulation& world, std::string tree)

@@ -15,7 +15,8 @@ namespace {
 
 sim_host& machine_of(participant& one) { return static_cast<sim_process&>(one.process()).host(); }
 
-/// Such a client may know only one address, and so cannot tell that another ensemble has taken it over.
+/// Whether a client starts during a DNS outage. Such a client may know only one address, and so cannot detect that another
+/// ensemble has taken over that address.
 bool starts_client_in_dns_outage(const exploration_schedule& schedule) {
   return std::ranges::any_of(schedule.steps, [&](const step& outage) {
     return outage.kind == step_kind::dns_outage && std::ranges::any_of(schedule.steps, [&](const step& one) {
@@ -100,7 +101,8 @@ void connection_faults::check(victim& one) {
     one.since = into_.elapsed();
     one.connections = host.connections;
   }
-  // T/3 allows for a short cut and one backoff. A single address may be a load balancer, so it gets more attempts.
+  // A third of the session timeout allows for a short partition and one backoff. A single address may be a load balancer, so
+  // the client may make more attempts there.
   const auto longest = 2 * slowest_handshake_ + schedule_.session_timeout / 3;
   const std::size_t further = world_.server_count() == 1 ? 10 : world_.server_count() + 2;
   if (into_.elapsed() > one.since + longest)
@@ -163,7 +165,7 @@ bool bulk_loads::start(const step& one, participant& whom) {
     const auto& world = schedule_.world;
     const bool has_one_watch = world.compatibility != server_compatibility::apache_3_5 &&
                                world.compatibility <= server_compatibility::apache_3_9;
-    // Otherwise each znode takes two requests, of which the cache keeps 32 to 64 in flight.
+    // Without a recursive watch, each znode takes two requests, and the cache keeps 32 to 64 requests in flight.
     if (!has_one_watch) started.allowed += time_for(0, sizes_.size() / 16);
     started.cache.emplace(whom.client(), tree_cache_options{.path = "/bulk"}).async_start(done, wait);
   } else if (one.count == 1) {
@@ -254,7 +256,7 @@ void rare_events::begin_loss() {
   auto& after = into_.judge().aftermath();
   after.lost_up_to = std::numeric_limits<std::int64_t>::max();
   after.leases_pending = true;
-  // A write whose marker znode has vanished fails with connection_loss, and its message says why.
+  // A write fails with connection_loss if the marker znode that would show its outcome has vanished.
   after.errors.insert({errc::connection_loss, errc::no_node, errc::data_inconsistency, errc::ownership_lost});
   leases_pass_at_ = no_deadline;
 }
@@ -289,7 +291,7 @@ void rare_events::delete_from(std::size_t tree) {
                     {.timeout = std::chrono::milliseconds(500)});
 }
 
-// A recipe that recreates its znodes can outrun remove_tree(), but not a transaction.
+// Deletes the tree in one transaction. A recipe can recreate its znodes faster than remove_tree() deletes them.
 void rare_events::delete_at_once(std::size_t tree) {
   const auto below = world_.nodes(trees_[tree] + "/");
   transaction removal;
@@ -329,7 +331,8 @@ bool rare_events::set_quota(std::size_t room) {
 
 // ---- versions -------------------------------------------------------------------------------------------------------
 
-// A znode that has been rewritten once can be rewritten 2^32 times. The others may be written only once by design.
+// Moves the versions of persistent znodes close to their wraparound. Znodes with version 0 are skipped, because a recipe may
+// never rewrite them.
 bool rare_events::age_versions(std::size_t writes_left) {
   const auto version = static_cast<std::int32_t>(std::numeric_limits<std::uint32_t>::max() - writes_left);
   bool aged = false;

@@ -15,8 +15,8 @@ namespace zkr::testing {
 
 class sim_names;
 
-/// Carries out the steps that hinder a reconnect. From then on, it checks that the participant stays in its ensemble, and that
-/// each reconnect takes a limited time and a limited number of connections.
+/// Carries out the steps that hinder a reconnect. After such a step, this class checks that the participant never joins
+/// another ensemble, and that each reconnect takes a limited time and a limited number of connections.
 class connection_faults {
  public:
   /// If the schedule has such steps, all clients that are created later use host names.
@@ -28,15 +28,15 @@ class connection_faults {
   /// Starts the step at index `place`, and returns whether it has an effect.
   bool start(std::size_t place, participant& whom);
   void finish(std::size_t place);
-  /// The stage calls this after every event.
+  /// Call this after every event of the simulation.
   void look();
 
  private:
   struct victim {
     participant* whom;
-    bool is_judged = false;  ///< Whether it is reconnecting, and no fault excuses a delay.
+    bool is_judged = false;  ///< The client is reconnecting, and no fault excuses a delay.
     duration since = {};
-    std::size_t connections = 0;  ///< How many it had opened at `since`.
+    std::size_t connections = 0;  ///< The number of connections that the client had opened at `since`.
   };
 
   void check(victim& one);
@@ -57,14 +57,14 @@ class bulk_loads {
 
   /// Returns false if the znodes do not exist yet, or if the participant cannot act or has a load already.
   bool start(const step& one, participant& whom);
-  /// The stage calls this after every event.
+  /// Call this after every event of the simulation.
   void look();
   [[nodiscard]] bool is_busy() const noexcept { return !running_.empty(); }
 
  private:
   struct load {
     participant* whom;
-    duration began;    ///< A reconnect resets this time.
+    duration began;    ///< When the load started, or the client last reconnected.
     duration allowed;  ///< For how long the load may run if nothing disturbs it.
     std::shared_ptr<std::size_t> open_calls;
     std::optional<tree_cache> cache = std::nullopt;
@@ -83,7 +83,7 @@ class bulk_loads {
   std::list<load> running_;
 };
 
-/// Carries out the rare events of a schedule, and tells the referee what they excuse and for how long.
+/// Carries out the rare events of a schedule. Tells the referee which violations each event excuses, and for how long.
 class rare_events {
  public:
   struct limits {

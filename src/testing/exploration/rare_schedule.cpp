@@ -13,7 +13,7 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-/// Adds episodes of step_kind::stall_follower or step_kind::hold_write, and an ensemble for them.
+/// Adds steps of step_kind::stall_follower or step_kind::hold_write to a schedule, and configures an ensemble for them.
 class stall_author {
  public:
   stall_author(random_source& random, exploration_schedule& into)
@@ -79,7 +79,7 @@ class stall_author {
     return at + one.span;
   }
 
-  /// One contender works through a stall. Returns the time at which the episode ends.
+  /// Adds steps in which one contender uses the recipe during a stall. Returns the time at which these steps end.
   duration episode(step_kind kind, duration at) {
     const auto whom = random_.below(into_.contenders);
     const bool only_writes = random_.one_in(3);
@@ -97,8 +97,8 @@ class stall_author {
     return random_.one_in(3) ? second_stall(kind, random_.one_in(2) ? end : at + random_.until(busy), whom) : end;
   }
 
-  /// A single call times out during its first round trips, so neither a retry nor another contender makes
-  /// its write fail.
+  /// Adds a single call that times out during its first round trips. No retry and no other contender then makes the call's
+  /// stalled write fail.
   duration give_up(step_kind kind, duration at) {
     const auto whom = random_.below(into_.contenders);
     at = all_rest(at);
@@ -111,7 +111,8 @@ class stall_author {
     return random_.one_in(2) ? second_stall(kind, end, whom) : end;
   }
 
-  /// The contender's attempt to clean up stalls too, while the others compete, and the holder hears of changes late.
+  /// Adds a second stall, which hits the cleanup of contender `whom`. Meanwhile the other contenders acquire, and the
+  /// holder's notifications may be delayed.
   duration second_stall(step_kind kind, duration at, std::size_t whom) {
     at += 10 * into_.world.most_latency;
     const auto end = stall(kind, at, whom);
@@ -152,8 +153,8 @@ class event_author {
   }
 
  private:
-  /// Removes steps and faults. A lost session repairs most of the damage of an event, so the session
-  /// must often survive.
+  /// Removes some steps and faults, so that sessions often survive. The loss of a session would repair most of the damage
+  /// that a rare event does, and so hide it.
   void thin_out() {
     auto& steps = into_.steps;
     steps.resize(std::min<std::size_t>(steps.size(), into_.contenders + 4 + random_.below(20)));
@@ -168,8 +169,8 @@ class event_author {
     for (const auto& one : steps) moments_.push_back(one.at);
   }
 
-  /// A seed keeps its event if another kind up to `rewrite` is allowed or forbidden. The later kinds change only the seeds
-  /// of the recipes that ask for them.
+  /// Draws one of the `allowed` kinds. Forbidden kinds up to `rewrite` are drawn too and then skipped, so that forbidding
+  /// one changes only the schedules that had drawn it. Later kinds are drawn only if they are allowed.
   step_kind choose(const std::vector<step_kind>& allowed) {
     const auto is_allowed = [&](step_kind one) {
       return std::find(allowed.begin(), allowed.end(), one) != allowed.end();
@@ -184,7 +185,7 @@ class event_author {
   }
 
   duration some_step() { return moments_[random_.below(moments_.size())]; }
-  /// Half of these times follow a step so closely that its requests are still in flight.
+  /// Returns a time after a random step. In half of the cases, the step's requests are still in flight at that time.
   duration some_time() {
     const auto after = random_.until(random_.one_in(2) ? 4 * into_.world.most_latency : duration(seconds(1)));
     return some_step() + after;
@@ -236,7 +237,7 @@ class event_author {
     add_steps_after(one.at + one.span);
   }
 
-  /// The network gets a bandwidth and a steady latency, and the contenders fill it.
+  /// Limits the network's bandwidth, gives it a steady latency, and adds steps in which contenders saturate it.
   void load() {
     auto& world = into_.world;
     const auto least = static_cast<std::size_t>(seconds(800'000) / timeout_);  // 32 KiB must take less than T/20.
@@ -251,7 +252,7 @@ class event_author {
     }
   }
 
-  /// The faults go up to the limits of docs/design/connecting.md.
+  /// Adds faults that hinder a reconnect, up to the limits in docs/design/connecting.md.
   void hinder_reconnect(step one) {
     auto& world = into_.world;
     world.least_latency = simulation_options().least_latency;
@@ -265,7 +266,7 @@ class event_author {
       if (random_.one_in(3)) one.offset = random_.until(timeout_);
       into_.steps.push_back({.at = one.at + one.span / 4, .kind = step_kind::drop, .whom = one.whom});
     } else {
-      // The client tells the ensembles apart only if most of its own servers can resume a session.
+      // The client can detect the other ensemble only if most of its own servers can resume a session, which Keeper cannot.
       if (world.compatibility >= server_compatibility::keeper) return;
       world.servers = std::max<std::size_t>(world.servers, 3);
       std::erase_if(into_.steps, [](const step& other) {
@@ -294,7 +295,8 @@ class event_author {
   void rewrite(duration at) {
     if (random_.one_in(2)) {
       into_.world.super_user = "super:secret";
-      // Nothing but its mark can stop a super user, so `--lease` is not safe with one of an earlier release.
+      // A super user bypasses ACLs, so only the mark in its znode stops it. `zkr break --lease` is therefore not safe
+      // against a super user of an earlier release, which ignores the mark.
       for (auto& one : into_.breaks) one.ignored = false;
     }
     const auto length = timeout_ / 4 + random_.until(timeout_);
@@ -306,7 +308,7 @@ class event_author {
     }
   }
 
-  /// One clock is wrong, by anything from a second to years, and steps several times. A run has only one such clock.
+  /// Makes one clock jump several times, by anything from a second to years. A run has only one such clock.
   void step_clock(step_kind kind) {
     if (std::exchange(has_wrong_clock_, true)) return;
     constexpr std::array<seconds, 6> sizes{seconds(2),     seconds(80),     seconds(400),
@@ -330,7 +332,8 @@ class event_author {
     }
   }
 
-  /// The contenders work without faults, and close their clients. Their successors find znodes that are much older.
+  /// Adds steps in which the contenders work without faults and close their clients. The next clients find znodes whose
+  /// versions are about to wrap around.
   void age_versions() {
     const auto closed_at = milliseconds(1500) + random_.until(milliseconds(1500));
     const auto delay = closed_at + seconds(2);

@@ -20,8 +20,8 @@ void referee::given(std::size_t task, std::int64_t token, bool held, grant_mode 
     tokens_.emplace(token, mode);
     return;
   }
-  // An acquisition that began after another grant was issued always has the younger znode. The grants themselves may be
-  // issued out of order only if the assumptions do not hold.
+  // An acquisition that began after another grant was issued must get a higher fencing token. Overlapping acquisitions may
+  // get their tokens out of order only if the run breaks the assumptions of the guarantees.
   const auto floor = (held && where_ == regime::inside ? given_ : from.before).floor_of(mode);
   if (ordered() && token <= floor) {
     broken("tokens grow", "token " + std::to_string(token) + " was issued after token " + std::to_string(floor));
@@ -75,7 +75,7 @@ void referee::restored() {
 void referee::landed(const std::vector<landed_write>& writes, bool condition_repeats) {
   marks before;
   for (const auto& [token, task] : writes) {
-    // The znode of a former holder, or the version of its epoch, may have returned.
+    // A restore may have brought back a former holder's znode, or the version that guards that holder's writes.
     if ((aftermath_.restored || condition_repeats) && predates_loss(token)) continue;
     const auto mode = mode_of(token);
     const auto floor = before.floor_of(mode);

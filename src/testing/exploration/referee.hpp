@@ -60,7 +60,8 @@ class referee {
   [[nodiscard]] const std::optional<violation>& violated() const noexcept { return first_; }
 
  private:
-  /// The largest tokens so far. An exclusive grant's token is compared with all, a shared one's with exclusive ones only.
+  /// The largest fencing tokens so far. An exclusive grant must exceed all tokens, and a shared grant only the exclusive
+  /// ones.
   struct marks {
     std::int64_t of_all = 0;
     std::int64_t of_exclusive = 0;
@@ -85,11 +86,11 @@ class referee {
     marks before = {};      ///< The largest tokens that were issued before the call began.
     std::size_t world = 0;  ///< How often the server had been wiped when the call began.
     referee::told told = referee::told::nothing;
-    bool may_be_undone = false;  ///< A restore may have undone it.
+    bool may_be_undone = false;  ///< The restore of a snapshot may have undone the write.
   };
 
   [[nodiscard]] bool ordered() const noexcept { return permits_ == 1; }
-  /// Whether the znode of a grant may have vanished or returned, which takes its token out of the order.
+  /// Whether the grant's znode may have been lost or restored with the servers' data. Its token then need not be in order.
   [[nodiscard]] bool predates_loss(std::int64_t token) const noexcept {
     return aftermath_.lost_up_to != 0 && token <= aftermath_.lost_up_to;
   }

@@ -93,8 +93,8 @@ class author {
     return end;
   }
 
-  /// A leader has been replaced without knowing it, and clients can reach only that server. The leader is partitioned,
-  /// stalls before it would have stepped down, and resumes when the new leader may have expired sessions.
+  /// Adds steps in which clients can reach only a ZooKeeper leader that has been replaced without knowing it. That leader is
+  /// partitioned, stalls before it would have stepped down, and resumes when the new leader may have expired sessions.
   duration deposed_leader(duration begin) {
     const auto tick = into_.world.tick_time;
     const auto goes_on = begin + sync_timeout() + timeout_ + random_.until(tick + tick / 2);
@@ -109,8 +109,8 @@ class author {
     return last;
   }
 
-  /// Connections drop one after another while servers lag. A request from an earlier connection is then applied while
-  /// the next connection waits for a different one.
+  /// Adds steps in which connections drop one after another while servers lag. A request from an earlier connection is then
+  /// applied while the next connection waits for the reply to another request.
   duration reconnects(duration begin) {
     const auto length = timeout_ * 2;
     for (std::size_t i = 0; i < into_.world.servers; ++i) {
@@ -140,11 +140,11 @@ class author {
 /// a random schedule rarely times them right. The session timeout T is only a few ticks, where lease rules differ most.
 void draw_coinciding_faults(random_source& random, exploration_schedule& into) {
   into.world.servers = 3;
-  // A lease needs many messages within T.
+  // A lease needs many messages within one session timeout, so the latency is low.
   into.world.most_latency = milliseconds(2 + static_cast<int>(random.below(8)));
   const auto ticks = 2 + random.below(3);
   into.session_timeout = static_cast<int>(ticks) * into.world.tick_time;
-  // Let the ensemble tolerate a server that is silent for longer than T. docs/design/leases.md does not forbid that.
+  // Let the ensemble tolerate a server that is silent for longer than the session timeout, as docs/design/leases.md allows.
   if (random.one_in(2)) into.world.sync_limit = ticks + 1 + random.below(ticks);
   into.spectator = random.one_in(2);
   author(random, into).write();
@@ -293,12 +293,13 @@ exploration_schedule draw_schedule(std::uint64_t seed, const schedule_limits& wi
 }
 
 exploration_schedule draw_long_schedule(std::uint64_t seed, const schedule_limits& within) {
-  // An ordinary session has eight ticks, and one with coinciding faults has two to four.
+  // The session timeout is eight ticks in an ordinary schedule, and two to four ticks in a schedule with coinciding faults.
   constexpr std::array ticks = {milliseconds(3750), milliseconds(5000), milliseconds(7500)};
   const auto tick =
       has_coinciding_faults(seed) ? milliseconds(15'000) : ticks.at(random_source(seed).below(ticks.size()));
   auto drawn = draw_with_tick(seed, within, tick);
-  // A session of two ticks allows no fast clock (docs/design/leases.md). The 20 ms in S hide that only if the tick is short.
+  // With a session timeout of two ticks, a lease is safe only if no clock runs fast (docs/design/leases.md). The 20 ms of
+  // slack in a lease make up for a fast clock only if the tick is short.
   if (drawn.session_timeout < exploration_bounds().least_ticks * tick) {
     for (auto& rate : drawn.clock_rates) rate = std::min(rate, 1.0);
   }

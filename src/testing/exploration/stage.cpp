@@ -101,7 +101,7 @@ void stage::add(std::size_t number) {
   world_.step_clock(place->process(), clock_offsets_[number]);
 }
 
-/// The clock belongs to the host, so it also applies to the participant's successors.
+/// The offset belongs to the host, so it also applies to the processes that replace this participant.
 void stage::step_clock(std::size_t number, duration by) {
   clock_offsets_[number] += by;
   world_.step_clock(all_[number]->process(), by);
@@ -197,7 +197,8 @@ bool stage::start(const step& one, std::size_t place, std::size_t number) {
 
 bool stage::start_on_servers(const step& one, std::size_t place) {
   if (!is_rare(one.kind)) return servers_.start(place, with_server(one));
-  // A client that remembers a version would meet it again after a few writes, instead of after 2^32.
+  // Versions jump only while all clients are closed. A client that remembers a version would otherwise see that version
+  // again after a few writes, instead of after 2^32.
   const auto is_closed = [](const auto& who) { return who->now() == participant::state::closed; };
   if (one.kind == step_kind::age_versions && !std::all_of(all_.begin(), all_.end(), is_closed)) return false;
   return events_.start(place);
@@ -295,12 +296,12 @@ void stage::end_faults() {
   // The writes that a stall has held back are still in flight.
   if (follower_stalls::occur_in(schedule_)) (void)until([] { return false; }, 10 * schedule_.world.most_latency);
   record_.note(kind::calm, history_entry::nobody);
-  // The holders keep their grants meanwhile, so that one that never notices the loss of its znode is found.
+  // The holders keep their grants during this wait. That exposes a holder that never notices the loss of its znode.
   const auto& after = judge_.aftermath();
   if (after.leases_pending) (void)until([&] { return !after.leases_pending; }, 2 * recovery());
 }
 
-/// No time limit would end a run in which calls fail and are retried without any time passing.
+/// Reports calls that fail and are retried forever while no simulated time passes. No time limit would end such a run.
 void stage::look_for_livelock() {
   constexpr std::size_t most_in_one_instant = 20'000;
   if (std::exchange(instant_, world_.now()) != instant_) events_in_instant_ = 0;
@@ -314,7 +315,7 @@ void stage::no_recovery(const std::string& what) {
     }
     return true;
   };
-  // A write may be in flight. Paused processes send no further ones.
+  // A write may still be in flight. Pause all processes, so that they send no further writes.
   if (!agree()) {
     for (const auto& one : all_) one->process().pause();
     if (!world_.run_until(agree, bounds_.convergence)) {
@@ -341,7 +342,7 @@ void stage::clean_up(const std::vector<std::string>& own_nodes) {
     const auto found = left();
     if (!found.empty()) judge_.broken("nothing is left", found.front() + " still exists after all clients were closed");
   }
-  // A client without a connection waits for this long before it closes, in the hope of storing its accepted work.
+  // A closing client without a connection waits for this long to reconnect and finish the work that it has accepted.
   const auto storing = client_options().close_timeout / 2 / slowest_clock_rate(schedule_);
   (void)until([&] { return judge_.all_answered(); }, std::chrono::duration_cast<duration>(storing));
   if (!until([] { return false; }, bounds_.answer) && failed()) return;

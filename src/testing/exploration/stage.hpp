@@ -54,7 +54,7 @@ class stage {
 
   void add(std::size_t number);
   void play_steps();
-  /// Ends all faults, and waits until rare events excuse no holder any more.
+  /// Ends all faults, and waits until the leases from before a rare event have expired.
   void end_faults();
   /// After all clients have closed, checks that every call completes and that none of the recipe's znodes remain.
   void clean_up(const std::vector<std::string>& own_nodes);
@@ -73,8 +73,8 @@ class stage {
     if (!met) world_.run_for(end - world_.now());
     return met && !failed();
   }
-  /// Reports a failure to recover. If the simulated servers disagree, it reports that instead, because a recipe may
-  /// then rightly wait.
+  /// Reports that the recipe has not recovered. If the simulated servers have different data, the function reports that
+  /// instead, because a correct recipe may then wait too.
   void no_recovery(const std::string& what);
   /// Returns the finished run.
   exploration_run finish_run();
@@ -88,7 +88,7 @@ class stage {
   simulation world_;
   recorder record_{world_, judge_, schedule_};
   exploration_run run_;
-  /// A server whose lag has ended still applies what it had queued until this time. end_faults() sets it.
+  /// Until this time, a server that has lagged may still be applying its backlog. end_faults() sets it.
   time_point caught_up_;
 
  private:
@@ -97,7 +97,7 @@ class stage {
     std::size_t place;
     std::size_t whom;
   };
-  /// A process that starts the session that a restarted participant resumes.
+  /// A process that opens a session, which a restarted participant later resumes.
   struct predecessor {
     simulation::process* process;
     client connection;

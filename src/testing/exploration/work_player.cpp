@@ -166,7 +166,8 @@ class work_player final : public stage {
     judge_.broken(wrong->invariant, wrong->text);
   }
 
-  /// A workload cannot tell through which servers its holders have renewed their leases.
+  /// Whether a violation of mutual exclusion is excused by participant::has_excused_lease(). The workload cannot decide that
+  /// itself, because it does not know through which servers the leases were renewed.
   [[nodiscard]] bool is_excused(std::string_view invariant) const {
     return (invariant == "one holder" || invariant == "one owner") &&
            std::any_of(here_.begin(), here_.end(), [](const worker* one) { return one->has_excused_lease(); });

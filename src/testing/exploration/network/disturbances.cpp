@@ -14,14 +14,15 @@ void disturbances::add(step one, std::size_t whom) {
 
 bool disturbances::explain_loss(std::size_t whom, duration now) const {
   const auto timeout = schedule_.session_timeout;
-  // A client notices a lost session at most 5/3 T after its last reply.
+  // A client notices a lost session at most 5/3 of the session timeout after the last reply.
   return !settings_allow_lease(whom) || outage_since(whom, now - 2 * timeout, timeout / 20) > timeout / 10;
 }
 
 bool disturbances::explain_early_loss(std::size_t whom, duration granted, duration disconnected, duration now) const {
   const auto timeout = schedule_.session_timeout;
   const auto is_early = [&](duration met) { return met < granted + timeout / 2 && now < met + timeout; };
-  // ZooKeeper 3.5 closes the connection at the first request of a newer type, so a slow handshake can come without a step.
+  // ZooKeeper 3.5 closes the connection at the first request of a type that it does not know. A client can therefore meet a
+  // slow handshake although no step has dropped its connection.
   const bool hangs_up = schedule_.world.compatibility == server_compatibility::apache_3_5;
   return std::any_of(faults_.begin(), faults_.end(), [&](const step& one) {
     auto delay = one.kind == step_kind::slow_handshakes ? one.offset : duration::zero();
@@ -46,7 +47,7 @@ bool disturbances::settings_allow_lease(std::size_t whom) const {
     const bool has_resumed = one.kind == step_kind::crash && one.whom == whom && one.offset != duration::zero();
     if (has_resumed) timeout = std::min(timeout, one.offset);
   }
-  // A write takes up to six messages in an ensemble, and five writes must fit the reserve of a lease.
+  // A write takes up to six messages in an ensemble. A lease is renewed early enough to leave time for five writes.
   const auto write = (schedule_.world.servers == 1 ? 2 : 6) * schedule_.world.most_latency;
   return rate >= bounds.slowest_clock && rate <= bounds.fastest_clock && timeout == schedule_.session_timeout &&
          write <= timeout / 20 && !schedule_.clients.lease_margin && !schedule_.world.min_session_timeout;
@@ -77,14 +78,15 @@ duration disturbances::outage_since(std::size_t whom, duration from, duration re
       case step_kind::crash: break;
       case step_kind::cut:
       case step_kind::pause: count(one.at + one.span, one.span); break;
-      // Handshakes within their limit use up the whole allowance, so they excuse a loss only together with another fault.
+      // A delay of up to `slowest_handshake` counts as exactly the outage that a client must survive (T/10). Such a delay
+      // therefore excuses the loss of a lease only together with another fault.
       case step_kind::slow_handshakes:
         count(one.at + one.span, one.offset <= slowest_handshake ? std::max(reconnect, timeout / 10) : timeout);
         break;
       case step_kind::dns_outage:
       case step_kind::move_server:
       case step_kind::drop: count(one.at, reconnect); break;
-      // These faults wait for a later request, and an idle client pings every T/3.
+      // These faults strike only at the client's next request, which may be a ping a third of the session timeout later.
       case step_kind::lose_request:
       case step_kind::lose_reply: count(duration::max(), reconnect); break;
       case step_kind::throttle: count(duration::max(), timeout / 20); break;

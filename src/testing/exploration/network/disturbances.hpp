@@ -19,15 +19,16 @@ class disturbances {
   /// Whether the faults until `now`, or the settings of the run, can cost the participant its lease or its session. A closed
   /// connection, a short silence and the client's own traffic cannot.
   [[nodiscard]] bool explain_loss(std::size_t whom, duration now) const;
-  /// Whether a delay of more than T/20 has hit a grant before its lease had the full reserve (see
-  /// docs/design/connecting.md). `disconnected` is when the participant last lost a connection.
+  /// Whether a delay of more than 1/20 of the session timeout has hit the participant so soon after `granted` that its lease
+  /// was still short (see docs/design/connecting.md). `disconnected` is when the participant last lost a connection.
   [[nodiscard]] bool explain_early_loss(std::size_t whom, duration granted, duration disconnected, duration now) const;
   /// Whether a fault other than a closed connection can have delayed the participant since `from`.
   [[nodiscard]] bool explain_delay(std::size_t whom, duration from) const;
 
  private:
   [[nodiscard]] bool settings_allow_lease(std::size_t whom) const;
-  /// Returns the total time for which the faults that last past `from` can have kept the participant from renewing.
+  /// Returns for how long in total the participant may have been unable to renew its lease, due to faults that end after
+  /// `from`.
   [[nodiscard]] duration outage_since(std::size_t whom, duration from, duration reconnect) const;
 
   const exploration_schedule& schedule_;

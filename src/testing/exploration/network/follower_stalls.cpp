@@ -33,7 +33,7 @@ bool follower_stalls::start(std::size_t place, participant& whom) {
 
 void follower_stalls::hold_write(std::size_t place, participant& whom) {
   const auto& one = schedule_.steps[place];
-  // Shrinking changes the index of a step, but not its time.
+  // The seed uses the step's time instead of its index, because shrink() changes the index when it removes other steps.
   random_source random(schedule_.world.seed + static_cast<std::uint64_t>(one.at.count()));
   held_write_options options{.skip = one.count, .steered = !random.one_in(6)};
   if (random.one_in(3)) options.release_after = random.below(1 + random.below(4));

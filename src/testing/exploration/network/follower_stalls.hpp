@@ -10,7 +10,7 @@ namespace zkr::testing {
 class held_write;
 class sim_ensemble;
 
-/// Carries out the steps after which a write can be applied late.
+/// Carries out the schedule's steps that stall a follower, so that a write can be applied after its client has reconnected.
 class follower_stalls {
  public:
   follower_stalls(const exploration_schedule& schedule, simulation& world, recorder& into)
@@ -23,7 +23,7 @@ class follower_stalls {
   /// Starts the step at index `place`, and returns whether it has an effect.
   bool start(std::size_t place, participant& whom);
   void finish(std::size_t place);
-  /// Records when a write is held and released. The stage calls this after every event.
+  /// Records in the history when a stalled server holds or releases a write. Call it after every event of the simulation.
   void look();
 
  private:

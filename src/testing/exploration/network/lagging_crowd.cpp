@@ -20,8 +20,8 @@ void draw_burst(random_source& random, exploration_schedule& into, duration begi
     one.at = from + random.until(within);
     into.steps.push_back(one);
   };
-  // The last server wins the first election. A client can move only to a follower that has its last reply, so a longer lag
-  // would show less.
+  // The last server wins the first election, so the others are followers. The lag is short, because a follower rejects a
+  // client that has seen a later zxid, and a longer lag would therefore expose fewer bugs.
   const auto followers = std::max<std::size_t>(into.world.servers - 1, 1);
   const auto lagging = random.below(followers);
   const auto length = burst_waves * wave_period;
@@ -52,7 +52,8 @@ exploration_schedule with_lagging_crowd(exploration_schedule drawn, const schedu
   world.least_latency = simulation_options().least_latency;
   world.most_latency = simulation_options().most_latency;
 
-  // The usual steps come later, because their faults would keep much of the crowd away. They are few, to keep the run short.
+  // The ordinary steps follow the bursts, because their faults would keep many contenders out of the bursts. Only eight are
+  // kept, so that the run stays short.
   drawn.steps.resize(std::min<std::size_t>(drawn.steps.size(), 8));
   const auto delay = (crowd_bursts + 1) * burst_period;
   for (auto& one : drawn.steps) one.at += delay;

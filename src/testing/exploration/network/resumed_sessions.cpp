@@ -15,7 +15,7 @@ exploration_schedule with_resumed_sessions(exploration_schedule drawn) {
   drawn.session_timeout = std::max<duration>(drawn.session_timeout, 16 * world.tick_time);
   const auto timeout = drawn.session_timeout;
   world.servers = std::max<std::size_t>(world.servers, 3);
-  // The lease rule needs somewhat more than two ticks, and time for writes that take six messages each.
+  // A lease needs a session timeout of somewhat more than two ticks, and time for writes that take six messages each.
   const duration shortest = world.tick_time * 5 / 2;
   world.most_latency = std::min<duration>(world.most_latency, shortest / 120);
   const auto longest = timeout * 5 / 4;

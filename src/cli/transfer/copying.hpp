@@ -26,7 +26,7 @@ struct copy_settings {
 /// Prints "zkr: VERB: nothing was done: WHY". @return `status`.
 int refuse_copy(std::string_view verb, std::string_view why, int status = exit_status::failure);
 /// Reports why a command has stopped before its first write, and returns the exit status. The codes `invalid_state` and
-/// `too_large` stand for a refusal of the tool itself, whose detail is the whole message.
+/// `too_large` mean that the tool itself has refused, and the error's detail is then the whole message.
 int stop_before_writing(std::string_view verb, const error& why, progress& shown);
 /// Prints "zkr: VERB: warning: WHAT".
 void warn_about_copy(std::string_view verb, std::string_view what);
@@ -34,9 +34,9 @@ void warn_about_copy(std::string_view verb, std::string_view what);
 /// Prints the `type_warning` of an importer that has written, if it has one.
 void warn_about_types(const importer& work);
 
-/// Decides, before the first write, whether `work` carries the sequence counters over. Prints warnings about counters and
-/// fencing tokens that will not survive the copy.
-/// @par Errors  too_large: the counters would take too long. The detail gives the consequence and the alternatives.
+/// Decides, before the first write, whether `work` copies the sequence counters. Prints warnings about counters and fencing
+/// tokens that will not survive the copy.
+/// @par Errors too_large: raising the counters would take too long. The detail gives the consequence and the alternatives.
 result<void> check_counters_and_tokens(importer& work, counter_policy policy);
 
 /// Describes how far `work` got before a failure, and how to continue.

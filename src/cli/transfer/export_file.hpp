@@ -34,7 +34,7 @@ class export_file {
   std::string name_;
   std::optional<detail::atomic_file> replacement_;  ///< Unset if the output is written in place.
   std::FILE* to_ = nullptr;
-  std::optional<exported_node> pending_;  ///< It is held back because it may be the last znode.
+  std::optional<exported_node> pending_;  ///< The latest znode, held back in case it must be marked as the last.
   std::uint64_t added_ = 0;
 };
 

@@ -30,7 +30,7 @@ class guarded_remover {
  public:
   using acl_adjuster = std::function<void(std::size_t, acl_list&)>;
 
-  /// @param adjust  If it is null, the znodes are not recreated.
+  /// @param adjust If `adjust` is null, the znodes are only deleted, and not recreated.
   guarded_remover(operations on, const std::vector<seen_node>& nodes, const acl_adjuster* adjust, progress& shown)
       : on_(std::move(on)), nodes_(nodes), adjust_(adjust), shown_(shown) {
     std::random_device random;
@@ -61,7 +61,7 @@ class guarded_remover {
 
   using commit_reply = std::future<result<std::vector<transaction_result>>>;
 
-  /// Siblings that one transaction deletes.
+  /// Sibling znodes (the members) that one transaction deletes. A guard is a temporary znode that shows if one is recreated.
   struct batch {
     std::vector<std::size_t> members;
     bool guards_inside = false;  ///< The guard is a child of the only member, and not its sibling.
@@ -69,7 +69,7 @@ class guarded_remover {
   };
   struct reading {
     std::future<result<stat_t>> stat;
-    std::future<result<detail::nullable_node>> content;  ///< Instead of `stat`, for a znode that is recreated.
+    std::future<result<detail::nullable_node>> content;  ///< Read instead of `stat` if the znode will be recreated.
     std::future<result<node_acl>> acl;
   };
   struct creation {
@@ -80,12 +80,12 @@ class guarded_remover {
   /// The requests of one attempt at a batch.
   struct attempt {
     batch of;
-    std::string guard = {};  ///< Its path. It is empty if there is no guard that has to be deleted.
+    std::string guard = {};  ///< The guard znode's path, or "" if no guard has to be deleted.
     commit_reply inner_guard = {};
     std::future<result<created>> outer_guard = {};
     std::vector<reading> readings = {};
     commit_reply commit = {};
-    /// Created after the transaction, which cannot carry null data or very large data.
+    /// These znodes are created after the transaction, because a transaction cannot carry null data or very large data.
     std::vector<creation> afterwards = {};
   };
 
@@ -117,7 +117,8 @@ class guarded_remover {
     }
   }
 
-  // Two batches with the same parent never share a wave, because the creations of one would fail the other's guard.
+  // Runs several batches at once. No two of them have the same parent, because the znodes that one batch creates would fail
+  // the check of the other batch's guard znode.
   void run_wave() {
     std::deque<attempt> wave;
     std::unordered_set<std::string_view> parents;
@@ -133,7 +134,7 @@ class guarded_remover {
   void guard_and_read(attempt& one) {
     const std::string path = join_path(guarded_by(one.of), guard_name_ + std::to_string(guards_++) + "-");
     if (one.of.guards_inside) {
-      // The first two operations fail unless the ACL will also allow the guard's deletion.
+      // The first two operations fail unless the ACL will also allow the guard znode to be deleted.
       transaction writes;
       writes.create(path).remove(path).create(path, {}, create_options{.mode = create_mode::ephemeral});
       on_.async_commit(std::move(writes), future_handler(one.inner_guard));
@@ -154,7 +155,7 @@ class guarded_remover {
     }
   }
 
-  /// Returns a transaction that deletes the guard, and fails if a member has been recreated since the guard was created.
+  /// Returns a transaction that deletes the guard znode, and fails if a znode of the batch is newer than the guard.
   result<transaction> take_guard(attempt& one) {
     const std::string prefix = std::exchange(one.guard, {});
     transaction writes;
@@ -171,7 +172,8 @@ class guarded_remover {
       if (number < 0 || number >= std::numeric_limits<std::int32_t>::max() - 1) {
         return error(errc::too_large, "create", prefix, "the parent's sequence counter is exhausted");
       }
-      // Any creation under the parent advances its counter, so this znode then gets another name.
+      // Create a sequential znode and delete it by its expected name. The delete fails if any other znode has been created
+      // under the parent, because that advances the parent's counter.
       writes.create(prefix, {}, create_options{.mode = create_mode::persistent_sequential});
       writes.remove(fmt::format("{}{:010}", prefix, number + 1));
     }
@@ -179,7 +181,7 @@ class guarded_remover {
     return writes;
   }
 
-  /// Returns whether a member is as it was seen. Otherwise the function reports the member.
+  /// Returns whether a znode of the batch is unchanged since it was listed. If not, the function adds it to the report.
   bool is_unchanged(std::size_t which, const result<stat_t>& now, std::int32_t own_children) {
     const seen_node& one = nodes_[which];
     if (now) {
@@ -227,7 +229,8 @@ class guarded_remover {
     one.of.members = std::move(unchanged);
     if (one.of.members.empty() || report_.failure) return;
     if (writes) {
-      // Without its children, a container or TTL znode would be deleted with the data that a client has just written.
+      // Check that the parent is unchanged. If the parent is a container or TTL znode, the server would delete it after its
+      // children, together with data that a client has just written.
       if (const seen_node* parent = find(parent_of(one.of.members.front()))) {
         writes->check(parent->path, parent->state.version);
       }
@@ -263,7 +266,7 @@ class guarded_remover {
         report_.changed.add(nodes_[one.of.members.front()].path);
       }
     }
-    // If this fails, the guard ends with the session.
+    // If this fails, the ephemeral guard znode is deleted when the session ends.
     if (!one.guard.empty()) on_.async_remove(one.guard, any_version, {});
   }
 
@@ -283,8 +286,8 @@ class guarded_remover {
     shown_.add(one.of.members.size());
   }
 
-  /// Tries a batch once more as a whole, and then each member alone, with the two kinds of guard in turn.
-  /// @return false if the only member has had all its attempts.
+  /// Retries a batch once as a whole, and then each of its znodes alone, alternating between the two kinds of guard znode.
+  /// @return false if the batch has a single znode, and no attempts are left.
   bool retry(batch& one, bool was_refused) {
     if (++one.attempts == most_attempts) return false;
     if (one.attempts == 1 && !was_refused) {
@@ -313,7 +316,7 @@ class guarded_remover {
   std::size_t guards_ = 0;
   std::deque<batch> waiting_;
   std::unordered_map<std::string_view, std::int64_t>
-      own_creations_;  ///< How far the guards have advanced each counter.
+      own_creations_;  ///< How far this object's guard znodes have advanced each counter.
   guarded_report report_;
 };
 

@@ -11,8 +11,8 @@
 #include "cli/common/stat_text.hpp"
 #include "zkrecipes/tree.hpp"
 
-// Deletes znodes only if they are still the ones that were read. A version cannot show that, because it starts again at 0 in a
-// znode that is deleted and recreated. docs/design/ownership.md describes the two guards that close this gap.
+// Deletes znodes only if they are still the ones that were read. A version cannot show that, because it starts again at 0 in
+// a recreated znode. Temporary znodes, called guards, detect a recreation instead; see docs/design/ownership.md.
 namespace zkr::cli {
 
 /// The part of a znode's stat that shows whether the znode has changed since.
@@ -36,7 +36,7 @@ struct node_state {
   [[nodiscard]] bool has_same_content(const node_state& other) const noexcept {
     return mzxid == other.mzxid && mtime == other.mtime && aversion == other.aversion;
   }
-  /// Whether no child was created or deleted either.
+  /// Whether the znode has the same content, and no child was created or deleted.
   [[nodiscard]] bool is_same(const node_state& other) const noexcept {
     return has_same_content(other) && pzxid == other.pzxid;
   }
@@ -78,10 +78,11 @@ struct guarded_report {
                                                 const std::function<void(std::size_t, acl_list&)>& adjust,
                                                 progress& shown);
 
-/// Whether a znode is a guard of these functions. A killed process leaves its guards behind until its session expires.
+/// Whether a znode is one of the temporary guards that remove_unchanged() and recreate_unchanged() create. A killed process
+/// leaves its guards behind until its session expires.
 [[nodiscard]] bool is_removal_guard(const tree_node& one);
 
-/// Deletes the guards among `nodes`. That is safe even if their owner is alive, because its next transaction then fails.
+/// Deletes the guard znodes among `nodes`. That is safe even if their creator is alive, because its next transaction fails.
 [[nodiscard]] result<void> remove_guards(operations on, const std::vector<tree_node>& nodes);
 
 }  // namespace zkr::cli

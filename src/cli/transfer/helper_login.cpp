@@ -65,7 +65,7 @@ result<void> helper_login::authenticate() {
 }
 
 bool helper_login::is_temporary(const acl_entry& one) const {
-  // The entry of release 0.7.0 lacks WRITE.
+  // Release 0.7.0 added this ACL entry without the WRITE permission.
   return acl_entry{one.perms | perms::write, one.scheme, one.id} == entry_ ||
          (one.scheme == "digest" && one.id.starts_with(helper_user));
 }

@@ -40,7 +40,7 @@ class import_file final : public node_source {
 
   /// Returns a warning if lines were added to an export or removed from it, and otherwise "".
   [[nodiscard]] std::string edit_warning() const;
-  /// Returns the znodes of reservations and pauses, which are not among the entries. A file has no stat for them.
+  /// Returns the znodes that reserve a lock or pause an election. They are not imported, and a file has no stat for them.
   [[nodiscard]] const std::vector<tree_node>& holds() const noexcept { return holds_; }
 
   void expect(std::vector<std::size_t> /*which*/) override {}
@@ -56,12 +56,12 @@ class import_file final : public node_source {
 
   line_reader lines_;
   std::vector<tree_node> holds_;
-  std::vector<std::size_t> hashes_;  ///< Of each line by its number, to detect that the file changes.
+  std::vector<std::size_t> hashes_;  ///< The hash of each line, to detect that the file changes.
   std::size_t started_exports_ = 0;
   std::size_t ended_exports_ = 0;
   std::uint64_t announced_ = 0;  ///< The number of znodes according to the last lines of exports.
   bool has_counters_ = false;
-  /// For each parent of znodes with sequential names: the number after the highest of them.
+  /// For each parent of znodes with sequential names, the highest sequence number plus 1.
   std::unordered_map<std::string, std::int64_t> named_counters_;
 };
 
@@ -135,7 +135,7 @@ void import_file::add(const exported_node& node, line_reader::position at, const
                       .has_acl = node.has_acl});
 }
 
-// Earlier releases did not export the counters.
+// Infers the sequence counters from the names of the children, because earlier releases did not export the counters.
 void import_file::infer_counters() {
   const auto counters = std::exchange(named_counters_, {});
   if (has_counters_ || counters.empty()) return;

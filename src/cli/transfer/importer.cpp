@@ -69,7 +69,7 @@ result<void> importer::prepare() {
 result<void> importer::note_existing(std::size_t which, const stat_t& stat) {
   if (stat.ephemeral_owner != 0 && there_ == existing_nodes::replaced)
     return ephemeral_target(verb_, entry(which).path);
-  // The server keeps the usage of a quota up to date, and would count on from an imported value.
+  // The server maintains the usage of a quota itself, and would add its own count to an imported value.
   const std::string_view path = entry(which).path;
   if (to_.chroot.empty() && there_ == existing_nodes::replaced && path.starts_with("/zookeeper/quota/") &&
       path.ends_with("/zookeeper_stats")) {
@@ -163,7 +163,7 @@ result<void> importer::compare(bool for_move) {
   return {};
 }
 
-// An interrupted run leaves such an ACL behind.
+// Whether `there` contains the temporary ACL entry of an import. An interrupted run leaves such an ACL behind.
 bool importer::has_temporary_acl(acl_list there, const acl_list& wanted) const {
   if (there.size() != wanted.size() + 1 || !login_.is_temporary(there.back())) return false;
   there.pop_back();
@@ -258,7 +258,8 @@ std::vector<counter_goal> importer::counter_goals() const {
   for (std::size_t i = 0; i < states_.size(); ++i) {
     if (states_[i] == state::missing && entry(i).parent != node_source::no_parent) ++expected[entry(i).parent];
   }
-  // A child can vanish from the source before it is copied, so the goals include counters that are expected to suffice.
+  // Include even the counters that creating the children should raise far enough, because a child can vanish from the source
+  // before it is copied.
   std::vector<counter_goal> goals;
   for (std::size_t i = 0; i < states_.size(); ++i) {
     const bool is_quota = to_.chroot.empty() && is_at_or_below(entry(i).path, "/zookeeper");
@@ -332,7 +333,7 @@ void importer::write_entry(std::size_t which) {
   auto node = from_.read(which);
   if (!node && node.error().code() == errc::no_node) {
     states_[which] = state::unknown;
-    counters_[which] = entry(which).next_sequence;  // It has no counter to carry over either.
+    counters_[which] = entry(which).next_sequence;  // The znode is gone, so its counter need not be raised.
     return;
   }
   if (!node) return window_.fail(node.error());
@@ -345,7 +346,7 @@ void importer::write_entry(std::size_t which) {
   } else if (states_[which] == state::exists) {
     replace(which, *std::move(node));
   } else if (states_[which] == state::empty_index) {
-    ++kept_;  // The source's znode is not an index after all.
+    ++kept_;  // The source's znode is not the index of a configuration store after all.
   } else if (states_[which] == state::empty_root) {
     fill(which, *std::move(node));
   } else {
@@ -409,7 +410,7 @@ void importer::write_indexes() {
     if (!window_.admit()) return;
     is_in_the_way(which) ? replace(which, std::move(node)) : fill(which, std::move(node));
   }
-  // A rejected index keeps its temporary ACL, which a later run needs to write it.
+  // The index znode of a rejected configuration store keeps its temporary ACL, which a later run needs to write the index.
   std::erase_if(deferred_acls_, [this](std::size_t which) { return stores_.rejected().contains(entry(which).path); });
 }
 

@@ -36,7 +36,7 @@ class importer {
 
   /// Finds out which target znodes exist.
   result<void> look();
-  /// The same, from a fresh listing of the target subtree.
+  /// Like look(), but takes the existing znodes from `there`, a fresh listing of the target subtree.
   result<void> look_at(const std::vector<tree_node>& there);
   /// Finds out which existing znodes already equal their source. They count as no conflict, and are not written.
   /// @param for_move  The caller will call `require_persistent_leaves` next.
@@ -44,20 +44,20 @@ class importer {
   /// Handles the root of the ensemble or chroot, which always exists. If it has no data, it receives the source's data.
   /// It counts as a conflict only if the source's data or ACL would otherwise be lost.
   result<void> examine_root();
-  /// Prepares a move after `compare`: `write` will recreate each existing znode whose source has no children, because it might
-  /// be a container or TTL znode. That also keeps two moves in opposite directions from deleting each other's only copy.
-  /// See `select_for_recreation` for the parameter and the errors.
+  /// Prepares a move; call it after `compare`. `write` will then recreate each existing target znode whose source has no
+  /// children, because the target might be a container or TTL znode. Recreating also keeps two moves in opposite directions
+  /// from deleting each other's only copy. See `select_for_recreation` for the parameter and the errors.
   result<void> require_persistent_leaves(bool may_write);
   /// Fails if the data of a childless source would go into a znode that is probably a container; see `check_lock_parent`.
   [[nodiscard]] result<void> check_lock_parents() const;
-  /// Returns the entries whose existing targets may be the indexes of configuration stores.
+  /// Returns the source entries whose existing target may be the index znode of a configuration store.
   [[nodiscard]] const std::vector<std::size_t>& possible_stores() const noexcept { return possible_stores_; }
   /// Whether `write` creates or overwrites the znode with this index.
   [[nodiscard]] bool is_to_be_written(std::size_t which) const;
   [[nodiscard]] bool is_missing(std::size_t which) const { return states_[which] == state::missing; }
-  /// Whether the target has this znode, with other content as far as the importer knows.
+  /// Whether the target already has this znode, and the znode is not known to equal its source.
   [[nodiscard]] bool is_in_the_way(std::size_t which) const { return states_[which] == state::exists; }
-  /// Whether the source will be deleted, so that an interrupted run may have deleted a part of it.
+  /// Whether this copy is part of a move. An interrupted run may then have deleted a part of the source already.
   [[nodiscard]] bool is_move() const noexcept { return recreated_.has_value(); }
   /// Returns the number of existing znodes that conflict with the source.
   [[nodiscard]] std::size_t in_the_way() const;
@@ -69,15 +69,16 @@ class importer {
   };
   /// Returns what `write` would do.
   [[nodiscard]] plan_text plan() const;
-  /// Returns the counters that creating the missing children may leave too low.
+  /// Returns the sequence counters that may still be too low after the missing children have been created.
   [[nodiscard]] std::vector<counter_goal> counter_goals() const;
   void skip_counters() noexcept { carries_counters_ = false; }
-  /// Leaves out the damaged stores among those that the copy changes. Call it before `plan` and `write`.
-  /// @param removed  the target znodes that the caller will delete.
+  /// Excludes the damaged configuration stores from the copy. It checks only stores that the copy changes. Call it before
+  /// `plan` and `write`.
+  /// @param removed the target znodes that the caller will delete.
   result<void> verify_stores(const std::vector<std::string>& removed = {});
   [[nodiscard]] const store_copy& stores() const noexcept { return stores_; }
-  /// Writes the znodes, raises their counters and applies the deferred ACLs. It stops at the first failure. A store
-  /// that is left out is not a failure here, so check `stores` afterwards.
+  /// Writes the znodes, raises their sequence counters and applies the deferred ACLs. It stops at the first failure. A
+  /// damaged configuration store that is left out is not a failure here, so check `stores` afterwards.
   result<void> write();
   /// After `write`, returns a warning if the server may delete a znode that was overwritten, and otherwise "".
   [[nodiscard]] std::string type_warning() const;
@@ -86,8 +87,8 @@ class importer {
   [[nodiscard]] std::string done() const;
   /// Returns the number of writes that may have been applied although `done` does not count them.
   [[nodiscard]] std::size_t unknown_writes() const noexcept { return unknown_; }
-  /// Returns the credentials that a second run needs to apply the deferred ACLs, or "". They give access to these znodes, so
-  /// they are returned only if the ACLs name no owner who could continue instead.
+  /// Returns the credentials that a second run needs to apply the deferred ACLs, or "". The credentials give access to the
+  /// unfinished znodes, so they are returned only if the ACLs name no owner who could continue instead.
   [[nodiscard]] std::string login_to_continue() const;
   /// Whether a second run needs this user's key or the permissions of an owner, to apply the deferred ACLs.
   [[nodiscard]] bool needs_key_to_continue() const { return !deferred_acls_.empty() && login_.is_generated(); }
@@ -100,14 +101,15 @@ class importer {
   [[nodiscard]] std::int64_t target_zxid() const;
 
  private:
-  /// An interrupted run leaves an `empty_index`, which gets its data even if existing znodes are kept.
+  /// `empty_index` is a configuration store's index znode that an interrupted run has left empty. It is written even with
+  /// --keep.
   enum class state : char { unknown, missing, exists, same, empty_root, empty_index, left_out };
   enum class effect { created, data_set, acl_set, completed };
   struct request {
     std::size_t which;
     effect then;
     std::size_t bytes = 0;
-    /// The data of an overwrite that the ACL may forbid. A denial is not a failure if the znode already has this data.
+    /// Set for an overwrite that the ACL may forbid. A denial is not a failure if the znode already has this data.
     std::optional<exported_node> fallback = {};
   };
 
@@ -146,8 +148,8 @@ class importer {
   std::vector<std::size_t> bare_parents_;                ///< The znodes for `check_lock_parents`.
   std::vector<std::size_t> possible_stores_;             ///< In order.
   store_copy stores_;
-  /// The znodes that were overwritten with data and get no children. Those that have never had children are not containers
-  /// that the server would delete.
+  /// The overwritten znodes that get data but no children. Those that have had children before are counted separately,
+  /// because the server deletes a container only if it has had children.
   node_tally used_leaves_;
   node_tally unused_leaves_;
   std::int32_t root_version_ = any_version;

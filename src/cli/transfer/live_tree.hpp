@@ -56,8 +56,8 @@ class live_tree final : public node_source {
     bool is_gone;
     std::string data_start;  ///< The first bytes of its new data, if `read` has found the change.
   };
-  /// Returns the changes that `read` and `find_changes` have found. If `read` has returned every znode and found none, the
-  /// subtree was in exactly that state at the moment between the listing and the first read.
+  /// Returns the changes that `read` and `find_changes` have found. If `read` has returned every znode and found no change,
+  /// the copy is a consistent snapshot of the subtree, taken between the listing and the first read.
   [[nodiscard]] const std::vector<change>& changes() const noexcept { return changes_; }
   /// Drops the changes at and below a source path that has been copied again.
   void forget_changes(std::string_view top);

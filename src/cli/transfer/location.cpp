@@ -42,7 +42,7 @@ result<bool> sees_probe(client& writer, client& reader) {
   if (const auto synced = reader.sync(path); !synced) return synced.error();
   const auto found = reader.exists(path);
   if (!found && found.error().code() != errc::no_node) return found.error();
-  // The probe ends with its session, so its absence proves nothing unless it still exists at the writer.
+  // The probe znode is ephemeral, so its absence at the reader proves nothing unless the writer still sees it.
   if (const auto still = writer.exists(path); !still) return still.error();
   return found.has_value();
 }

@@ -23,7 +23,8 @@ struct location {
 /// A znode and a client that is connected to its servers.
 struct tree_end {
   client with;
-  /// `with`, pinned to one session. Servers that lose their data lose the session too, so a job cannot mix two histories.
+  /// The client's operations, pinned to one session. Servers that lose their data lose the session too, so a command cannot
+  /// mix data from before and after the loss.
   operations session;
   connection_settings settings;  ///< The settings of `with`.
   std::string servers;           ///< Without a chroot.
@@ -47,9 +48,9 @@ struct tree_ends {
   tree_end to;
 };
 
-/// Returns whether both ends are the same znode, or one is a descendant of the other. One ensemble can have many names, and a
-/// copy of its data directory has the same znodes. If a doubt remains, the function creates an ephemeral znode at one end and
-/// looks for it at the other.
+/// Returns whether both ends are the same znode, or one is a descendant of the other. Names and data cannot always decide
+/// that, because an ensemble can have many names, and a copy of its data directory has the same znodes. In doubt, the
+/// function creates an ephemeral znode at one end and checks whether the other end sees it.
 [[nodiscard]] result<bool> ends_overlap(tree_end& one, tree_end& other);
 
 }  // namespace zkr::cli

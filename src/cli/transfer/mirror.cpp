@@ -62,19 +62,20 @@ error mass_deletion(const std::string& top, std::string_view what) {
                   what));
 }
 
-/// Whether the source has deleted this znode of the target in the ordinary use of a recipe. The state of its parent in the
-/// source tells that from a loss.
+/// Whether the target's znode `gone` is missing from the source because a recipe has deleted it in ordinary use. The state
+/// of its parent in the source distinguishes that from a loss of data.
 bool is_used_up(const tree_node& gone, const node_source& wanted) {
   const auto found = wanted.find(parent_path(gone.path));
   if (!found || gone.stat.num_children > 0) return false;
   const node_source::entry& parent = wanted.entries()[*found];
   const auto name = node_name(gone.path);
-  // A configuration store has replaced the piece.
+  // A configuration store deletes the pieces of old generations.
   if (is_config_piece(name)) return parent.has_pieces;
-  // The counter has passed a notification or another sequential znode. A wiped or restored source has a lower counter.
+  // A sequential znode, such as a notification, was deleted normally if the parent's counter is beyond its number. A wiped
+  // or restored source has a lower counter.
   const auto digits = name.substr(name.size() - std::min(name.size(), detail::sequence_width));
   if (const auto number = recipes::parse_sequence(digits, {})) return *number >= 0 && *number < parent.next_sequence;
-  // A lock's temporary path has lost its last contender.
+  // An empty znode that has had children is taken for a lock's path, which is deleted after its last contender.
   return gone.stat.data_length == 0 && next_sequence_number(gone.stat) > 0;
 }
 
@@ -121,7 +122,8 @@ class mirror_pass {
   [[nodiscard]] std::string done() const;
   /// After a failure, returns how far the pass got and how to continue.
   [[nodiscard]] std::string resume_advice() const;
-  /// Returns the exit status of a pass that has ended with `status`. It is a failure if the target lacks a reservation or a pause.
+  /// Returns the exit status of a pass that has ended with `status`. The pass fails if the source has a lock reservation or
+  /// an election pause that the target lacks.
   [[nodiscard]] int report_holds(int status) const;
 
  private:

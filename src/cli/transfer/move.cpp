@@ -102,7 +102,7 @@ result<void> check_move_permissions(const tree_end& from, const live_tree& tree)
 }
 
 constexpr copy_purpose to_move{"mv", "already exist with different data or ACLs", "--replace to overwrite them", ""};
-// A parent that was deleted and recreated gives out the same sequence numbers again, for other data.
+// A parent that was deleted and recreated reuses its sequence numbers, so equal names may have different data.
 constexpr copy_purpose to_move_sequential{
     "mv", to_move.exist,
     "another TARGET if an earlier move has deleted a part of SOURCE, because a client may have reused the names of "
@@ -111,7 +111,7 @@ constexpr copy_purpose to_move_sequential{
 
 /// Facts from the copy phase, for the advice after a failure.
 struct move_facts {
-  /// This run has created the target, which therefore has nothing that the source has lost earlier.
+  /// This run has created the target, so the target holds no znode that an earlier move has deleted from the source.
   bool is_new_target = false;
   bool needs_replace = false;  ///< A second run would find tasks at both ends, and this run has no --replace.
 
@@ -126,7 +126,7 @@ bool has_sequential_name(std::string_view path) {
   return path.size() > digits && path.find_first_not_of("0123456789", path.size() - digits) == std::string_view::npos;
 }
 
-/// Lists the source without the guards of an interrupted move.
+/// Lists the source without the temporary guard znodes that an interrupted move has left behind.
 result<std::vector<tree_node>> list_for_move(const tree_end& from, bool may_write, progress& shown) {
   auto nodes = list_whole_tree(from, shown);
   if (nodes && may_write && std::any_of(nodes->begin(), nodes->end(), is_removal_guard)) {
@@ -137,7 +137,8 @@ result<std::vector<tree_node>> list_for_move(const tree_end& from, bool may_writ
   return nodes;
 }
 
-/// A second run cannot tell these copies from those of an interrupted move, so only the user can delete them.
+/// Returns advice about the copies of znodes that have vanished from the source, or "". Only the user can delete these
+/// copies, because a second run cannot distinguish them from the copies that an interrupted move has made.
 std::string stale_copies(const node_tally& vanished) {
   if (vanished.count == 0) return {};
   return fmt::format(
@@ -153,7 +154,7 @@ int report_changed_source(const live_tree& tree, bool is_new_target) {
     if (one.is_gone && tree.was_read(one.which)) vanished.add(tree.source_path(one.which));
     if (recipe.empty()) recipe = torn_recipe(tree, one);
   }
-  // A second run would keep the copies of finished tasks, for example.
+  // A second run alone would not repair a recipe's copy. For example, it would keep the copies of finished tasks.
   std::string then = "and run the command again with --replace";
   if (!recipe.empty() && is_new_target) {
     then = fmt::format("correct the copy of {} with zkr mirror, {}", printable(recipe), then);
@@ -197,8 +198,8 @@ int report_partial_removal(const guarded_report& report, const std::vector<seen_
   return exit_with(exit_status::failure, "{}{}", text, stale_copies(report.vanished));
 }
 
-/// Fails if the target lacks the copy of a znode. One transaction checks many znodes, and only if it fails does each of them
-/// need a request.
+/// Fails if the target lacks the copy of a znode. One transaction checks many znodes. Only if that transaction fails are
+/// they checked one by one.
 result<void> check_copies_remain(tree_ends& ends, const std::vector<seen_node>& sources) {
   constexpr std::size_t most_check_bytes = std::size_t{64} << 10U;
   operations& target = ends.to.session;
@@ -239,7 +240,7 @@ std::optional<int> write_copies(tree_end& to, live_tree& tree, const copy_settin
   }
   const auto moves_tasks = how.replace ? result<bool>(false) : has_tasks(work);
   if (!moves_tasks.has_value()) return stop_before_writing(to_move.verb, moves_tasks.error(), shown);
-  // This check advises --replace, which must not hide the warning about sequential znodes.
+  // check_tasks_are_new() advises --replace. Skip it if that advice would hide the warning about sequential znodes.
   if (*moves_tasks && !overwrites_sequential) looked = check_tasks_are_new(work);
   if (looked && (how.replace || work.in_the_way() == 0)) looked = work.require_persistent_leaves(!how.dry_run);
   if (!looked) return stop_before_writing(to_move.verb, looked.error(), shown);
@@ -249,9 +250,8 @@ std::optional<int> write_copies(tree_end& to, live_tree& tree, const copy_settin
   return make_nodes(work, how, purpose, shown);
 }
 
-/// Copies the source and checks that it has not changed. Returns the exit status if the command ends here. @param
-/// sources  receives the znodes to delete. They take much less memory than the tree, which is freed when the function
-/// returns.
+/// Copies the source and checks that it has not changed. Returns the exit status if the command ends here.
+/// @param sources receives the znodes to delete. They take much less memory than the tree, which is freed on return.
 std::optional<int> copy_unchanged(tree_ends& ends, const copy_settings& how, std::vector<seen_node>& sources,
                                   move_facts& facts, progress& shown) {
   auto& [from, to] = ends;
@@ -259,7 +259,7 @@ std::optional<int> copy_unchanged(tree_ends& ends, const copy_settings& how, std
   if (!nodes) return shown.fail(nodes.error());
   in_use_check users(from.session);
   for (const tree_node& one : *nodes) {
-    // A pause is not copied, so it would be lost even if its whole election moved.
+    // The pause of an election is not copied, so it would be lost even if the whole election moved.
     const auto checked = users.check(znode_action::remove, one.path, one.stat,
                                      detail::belongs_to_pause(one.path) ? std::string_view() : from.path);
     if (!checked) return stop_before_writing(to_move.verb, checked.error(), shown);

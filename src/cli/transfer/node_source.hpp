@@ -36,12 +36,13 @@ class node_source {
 
     /// Whether the znode has had children that are not copied, because they were deleted or are ephemeral.
     [[nodiscard]] bool has_gap() const noexcept { return next_sequence > children; }
-    /// Returns the permissions for creating its descendants, raising its counter, and writing the index of a store last.
+    /// Returns the permissions that the importer needs on this znode to create its descendants, to raise its sequence
+    /// counter, and to write its data last if it is the index of a configuration store.
     [[nodiscard]] std::int32_t needed_perms() const noexcept {
       const std::int32_t for_children = has_gap() ? perms::create | perms::remove : has_descendants ? perms::create : 0;
       return has_pieces ? for_children | perms::read | perms::write : for_children;
     }
-    /// Whether some clients lack these permissions.
+    /// Whether the ACL withholds any of needed_perms() from world:anyone.
     [[nodiscard]] bool is_restricted() const noexcept { return (public_perms & needed_perms()) != needed_perms(); }
   };
 
@@ -67,7 +68,7 @@ class node_source {
   virtual void expect(std::vector<std::size_t> which) = 0;
   /// Returns the complete znode. @par Errors  no_node: it has been deleted meanwhile.
   [[nodiscard]] virtual result<exported_node> read(std::size_t which) = 0;
-  /// Unlike `read`, it needs no call of `expect`.
+  /// Returns the znode's ACL. Unlike `read`, this function needs no call of `expect`.
   [[nodiscard]] virtual result<acl_list> acl(std::size_t which) = 0;
 
  protected:

@@ -51,7 +51,8 @@ result<target_znode> find_nearest_znode(const importer& work, std::string_view p
   }
 }
 
-/// Whether a copy is more public than the tree that it joins. An open part of a protected source stays open on purpose.
+/// Whether a copied znode would be more open than the target tree around it. An open znode within a protected source does
+/// not count, because it is open on purpose.
 bool opens_tree(const importer& work, const node_source::entry& copy, const target_znode& above) {
   // Many ensembles protect only their root, and leave the applications below it open. ZKR_DEFAULT_ACL can say otherwise.
   const acl_list& setting = work.target_end().settings.other.default_acl;

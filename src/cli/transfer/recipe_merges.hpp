@@ -5,9 +5,10 @@
 // Checks that a copy does not damage the recipes that its target already has.
 namespace zkr::cli {
 
-/// Checks that `work` does not mix a work queue with another state of a queue that the target already has. The head and the tail
-/// of the result would not fit its tasks. A move that continues an interrupted one passes if no client has used the queue since.
-/// @par Errors  invalid_state: its detail names the queue and says what to do.
+/// Checks that `work` does not merge a work queue into a different queue at the same target path. The head and the tail of
+/// the merged queue would not match its tasks. A move that continues an interrupted move passes if no client has used the
+/// queue since.
+/// @par Errors invalid_state: its detail names the queue and says what to do.
 [[nodiscard]] result<void> check_queue_merges(importer& work);
 
 /// Checks that `work` overwrites no part of a recipe without the rest, and that the target's `surplus` may be deleted.

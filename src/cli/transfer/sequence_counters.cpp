@@ -17,7 +17,7 @@ namespace {
 constexpr std::size_t counter_transaction_bytes = 64 << 10;
 constexpr std::size_t most_steps_in_flight = 2000;
 
-/// Replaces `assumed` with the real counter.
+/// Reads each znode's real sequence counter into `assumed`.
 result<void> read_counters(operations& on, std::vector<counter_goal>& goals) {
   request_window window;
   for (auto& goal : goals) {

@@ -26,9 +26,9 @@ namespace zkr::cli {
 /// Prints a warning if a quota applies to the source or one of its descendants. Quotas are stored by path, in /zookeeper.
 void warn_about_quotas(const tree_end& from, std::string_view verb);
 
-/// Returns a sentence for each reservation and each pause among `znodes` that has not expired. They are never copied,
-/// and no process would create them in the target.
-/// @param clock  The servers that have the znodes. Without them, or without a stat, nothing counts as expired.
+/// Returns a warning for each unexpired lock reservation and election pause among `znodes`. These are never copied, and no
+/// process would create them in the target.
+/// @param clock The servers that have the znodes. Without these servers, or without a stat, nothing counts as expired.
 [[nodiscard]] std::vector<std::string> find_holds(const std::vector<tree_node>& znodes,
                                                   const connection_settings* clock);
 

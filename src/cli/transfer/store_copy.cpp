@@ -52,7 +52,7 @@ result<void> store_copy::verify(node_source& from, const changed_stores& stores)
     if (!data) return data.error();
     const auto index = recipes::parse_index(data->front());
     if (!index || index->entries.empty())
-      continue;  // The copy of an overwritten index can be repaired like the original.
+      continue;  // An unreadable index is copied as it is. The copy can be repaired like the original.
     for (const recipes::config_entry& generation : index->entries) {
       if (generation.generation != index->current() && !has_piece_of(overwritten, generation)) continue;
       const auto is_intact = is_intact_generation(from, path, generation);

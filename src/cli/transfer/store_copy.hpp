@@ -10,17 +10,17 @@
 
 namespace zkr::cli {
 
-/// The one rule for copying a configuration store: its index is written last, after its checksum has been verified. A
-/// reader of the target therefore finds the former configuration or the whole new one, whenever the copy stops.
+/// Copies configuration stores safely: the index znode of a store is written last, after the checksum has been verified.
+/// Wherever the copy stops, a reader of the target therefore finds either the former configuration or the whole new one.
 class store_copy {
  public:
-  /// For the entry of each index, the paths of the pieces that the copy would overwrite.
+  /// Maps the source entry of each store's index znode to the paths of the data pieces that the copy would overwrite.
   using changed_stores = std::map<std::size_t, std::set<std::string>>;
 
-  /// Reads stores from the source, and rejects those in which the current generation is damaged, or a generation that would
-  /// overwrite a piece.
+  /// Reads the stores from the source. Rejects a store if its current generation is damaged, or if a damaged generation
+  /// would overwrite a piece in the target.
   [[nodiscard]] result<void> verify(node_source& from, const changed_stores& stores);
-  /// Returns whether a znode is an index, which has to wait for `release`.
+  /// Returns whether the znode is a store's index. If so, the caller must not write its data before `release` returns it.
   [[nodiscard]] bool hold(std::size_t which, const exported_node& node);
   /// Returns the indexes that may be written now, with their verified data. It rejects those whose pieces the target lacks.
   [[nodiscard]] result<std::map<std::size_t, exported_node>> release(operations target);

@@ -21,11 +21,11 @@ namespace {
 enum class descendants {
   none,
   ephemeral,   ///< Each branch ends in an ephemeral znode.
-  used_leaf,   ///< One ends in a znode that has had children, as an empty container has.
-  plain_leaf,  ///< One ends in a znode that the server deletes only if it has a TTL.
+  used_leaf,   ///< A branch ends in a znode that has had children, like an empty container.
+  plain_leaf,  ///< A branch ends in a znode that the server deletes only if it has a TTL.
 };
 
-/// @param nodes  a listing without guards.
+/// @param nodes a listing without the temporary guard znodes of a move.
 descendants classify_descendants(const std::vector<tree_node>& nodes, const std::string& path) {
   auto one = std::partition_point(nodes.begin(), nodes.end(),
                                   [&path](const tree_node& node) { return !comes_before(path, node.path); });
@@ -53,7 +53,8 @@ result<void> check_lock_parent(const tree_end& to, const std::string& path) {
 }
 
 bool may_have_ttl_nodes(operations on) {
-  // A server checks the type before it looks for the parent.
+  // The create fails in any case, because its parent is missing. A server checks the znode's type before it checks the
+  // parent.
   std::random_device random;
   const auto made = on.create(fmt::format("/zkr-{:08x}{:08x}/probe", random(), random()), {},
                               {.mode = create_mode::ttl, .ttl = std::chrono::seconds(1)});
@@ -79,7 +80,8 @@ result<std::vector<existing_leaf>> select_for_recreation(const tree_end& to, std
       childless.push_back(std::move(one));
       continue;
     }
-    // An interrupted move leaves this behind: the source has lost its children, and the target has them.
+    // Accept the state that an interrupted move leaves: the data is equal, and the children have already moved to the
+    // target.
     if (one.is_equal && below != descendants::ephemeral) continue;
     if (below == descendants::plain_leaf && !has_ttl_nodes) has_ttl_nodes = may_have_ttl_nodes(to.session);
     if (below == descendants::plain_leaf && has_ttl_nodes == false) continue;

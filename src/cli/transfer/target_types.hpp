@@ -19,7 +19,8 @@ namespace zkr::cli {
   return stat.num_children > 0 && stat.data_length == 0 && stat.version == 0;
 }
 
-/// Fails with invalid_state if only ephemeral znodes keep a bare parent alive, as those of `zkr lock PATH/name` do.
+/// Fails with invalid_state if `path` has only ephemeral znodes at the ends of its branches, as after `zkr lock PATH/name`.
+/// Such a znode is probably a container.
 [[nodiscard]] result<void> check_lock_parent(const tree_end& to, const std::string& path);
 
 /// A target znode that exists, and whose source has no children.

@@ -129,7 +129,8 @@ Examples:
   zkr check zk1:2181                                        check one server for a load balancer
   zkr --servers zk1,zk2,zk3 check --each zk2 --lag :1000    also fail if that server lags too far)";
 
-/// The command uses the levels of `doctor` and `overview`. The guidelines call a problem CRITICAL.
+/// `zkr check` uses the severity levels of `doctor` and `overview`. The Monitoring Plugins guidelines call a problem
+/// CRITICAL.
 using level = recipe_level;
 
 int plugin_status_of(level worst) {
@@ -248,7 +249,7 @@ int check_job(const connection_settings& with, const check_request& asked) {
   return result.print();
 }
 
-/// Whether one server serves clients.
+/// Adds to `result` whether one server is serving clients.
 void judge_one(const surveyed_server& one, check_result& result) {
   const auto role = one.state.status.role;
   if (one.state.serves()) {
@@ -265,7 +266,7 @@ void judge_quorum(const ensemble_survey& survey, check_result& result) {
   if (const auto quorum = survey.quorum(); quorum != quorum_state::present) {
     result.say(quorum == quorum_state::lost ? level::problem : level::unknown, text);
   } else if (!together.leader) {
-    // They follow a leader, or they would not be serving.
+    // Serving followers must have a leader, even if the leader is not in the list.
     result.say(level::ok, fmt::format("{} of {} servers are serving; their leader is not among them", together.serving,
                                       members.size()));
   } else {
@@ -340,7 +341,7 @@ int check(const connection_settings& with, const check_request& asked) {
   const bool alone = single && !asked.prometheus;
   auto survey = alone ? ensemble_survey{std::move(listed)} : survey_ensemble(with, std::move(listed));
   const auto data = single ? testing::data_comparison() : survey_data(with, survey).comparison;
-  // A load balancer checks often, and must not drop every server for a fault of the whole ensemble.
+  // A load balancer runs this check often, and must not drop every server because of a fault of the whole ensemble.
   const bool standalone = survey.servers.size() == 1 && survey.servers[0].state.status.role == member_role::standalone;
   if (!alone || (standalone && writes_may_stall(survey))) probe_writes(with, survey);
 

@@ -102,8 +102,8 @@ void examine_lease_premises(const check_context& context, diagnosis& found);
 /// Opens a session with each server, and checks session timeouts and clocks. Fills in `context.negotiated`.
 void examine_sessions(check_context& context, diagnosis& found);
 
-/// Warns if holders with the client's settings would not outlast a stalled ZooKeeper leader, and names settings that
-/// do. If the servers do not report their timing, it assumes that of Apache's sample configuration, and notes that in
+/// Warns if a holder with the client's settings would lose its lock while the ZooKeeper leader stalls, and suggests safe
+/// settings. If the servers do not report their timing, the function assumes Apache's sample configuration, and says so in
 /// the warning.
 void examine_leader_outage(const check_context& context, diagnosis& found);
 
@@ -122,7 +122,8 @@ void examine_contenders(const check_context& context, client& connection, const 
 void examine_counters(const std::vector<tree_node>& znodes, diagnosis& found);
 /// Warns if very many of `znodes` look like the paths of locks that are not in use.
 void examine_idle_paths(const std::vector<tree_node>& znodes, diagnosis& found);
-/// Warns of those among `znodes` whose data or ACL the server may delete. They must be sorted, and include the ephemeral znodes.
+/// Warns of znodes that may be containers, which the server would delete with their data or ACL. `znodes` must be sorted,
+/// and must include the ephemeral znodes.
 void examine_containers(client& connection, const std::vector<tree_node>& znodes, diagnosis& found);
 
 }  // namespace zkr::cli

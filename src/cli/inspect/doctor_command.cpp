@@ -48,7 +48,7 @@ void examine_znodes(const check_context& context, const std::string& path, diagn
   allow_for_dead_addresses(options, static_cast<std::size_t>(dead), context.timeout);
   auto connection = client::connect(std::move(options), {.timeout = context.timeout});
   if (!connection) return found.skip(fmt::format("{}: {}", path, connection.error().message()));
-  // Besides the recipes' own checks, the checks need only contenders, ephemeral znodes, and znodes that have had
+  // To save memory, keep only the znodes that the later checks need: contenders, ephemeral znodes, and znodes that have had
   // children.
   std::vector<tree_node> znodes;
   const auto survey = survey_recipes(*connection, path, [&znodes](const std::string& znode, const stat_t& stat) {

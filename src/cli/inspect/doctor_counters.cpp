@@ -15,7 +15,7 @@ namespace {
 /// Apache's counter stops here. The recipes reject this number, because the server can hand it out more than once.
 constexpr std::int32_t counter_end = std::numeric_limits<std::int32_t>::max();
 constexpr std::int64_t warning_percent = 50;
-/// From here on the exit status reports the counter too, so that monitoring notices it in time.
+/// From this percentage on, a counter is a problem that changes the exit status, so that monitoring notices it in time.
 constexpr std::int64_t problem_percent = 90;
 
 std::string counter_remedy(const tree_node& znode) {

@@ -12,7 +12,8 @@
 namespace zkr::cli {
 namespace {
 
-/// The 90th percentile, in ms, of a transaction that changes nothing. Like a lease renewal, it is synced to the logs even if it fails.
+/// Returns the 90th percentile of the latency, in ms, of a transaction that changes nothing. Like a lease renewal, the
+/// transaction is synced to the servers' logs even if it fails.
 result<double> measure_write(const check_context& context, const known_server& server) {
   auto session = client::connect(probe_options(context.with, server, context.timeout), {.timeout = context.timeout});
   if (!session) return session.error();
@@ -78,8 +79,8 @@ std::optional<ensemble_timing> read_timing(const check_context& context) {
   return all;
 }
 
-/// Returns the user's servers and options as a quoted URI, with `timing` in the place of their own timing options.
-/// It leaves out secrets, which the text names instead.
+/// Returns the user's servers and options as a quoted URI, with `timing` instead of the user's timing options. Secrets are
+/// left out, and the returned text says which ones.
 std::string uri_with(const connection_settings& with, std::string_view timing) {
   std::string_view given = with.uri;
   std::string uri(given.substr(0, given.find('?')));
@@ -138,7 +139,7 @@ std::string advice_for_clients(const connection_settings& with, const ensemble_t
 /// of `zkr ensemble init`.
 std::string advice_for_servers(const ensemble_timing& servers, double in_use, bool with_tick_time) {
   const auto now = servers.slowest.value_or(server_timing());
-  // A longer tick would make the option tick_time of some client wrong.
+  // Never advise a longer tickTime, which would invalidate the option `tick_time` of clients that set it.
   const double tick = std::min(now.tick, 1000.0);
   const server_timing quick{tick, std::floor(3000 / tick), std::ceil(now.init_limit * now.tick / tick)};
   if (quick.outage() >= now.outage()) return {};

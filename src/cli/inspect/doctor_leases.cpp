@@ -24,7 +24,8 @@ void examine_lease_premises(const check_context& context, diagnosis& found) {
           "remove observerMasterPort from the observers' zoo.cfg, or leave these observers out of the connection "
           "strings of programs that use locks or elections");
     }
-    // No reply shows sslQuorum or closeSocketAsync, so TLS for clients stands in for TLS between the servers.
+    // No four-letter command shows sslQuorum or closeSocketAsync. Assume that servers with TLS for clients also use TLS
+    // between themselves.
     const bool replicates = one.state.serves() && one.state.status.role != testing::member_role::standalone;
     const bool is_apache = one.state.status.version.starts_with("3.");
     if (replicates && is_apache && (one.server.tls != nullptr || setting("secureClientPort") > 0)) uses_tls = true;

@@ -56,7 +56,7 @@ void examine_entry(const ensemble_survey& survey, const surveyed_server& one, di
   found.add(name, note.substr(name.size() + 1), advice);
 }
 
-/// Reports the servers whose server.N lines differ. A server may name itself by a wildcard.
+/// Reports the servers whose server.N lines differ. A wildcard address in a server's own line is not a difference.
 void examine_membership(const std::vector<server_info>& servers, diagnosis& found) {
   const auto first =
       std::find_if(servers.begin(), servers.end(), [](const auto& one) { return !one.membership.servers.empty(); });
@@ -119,7 +119,8 @@ void examine_answer(const server_info& one, diagnosis& found) {
   }
 }
 
-/// A server whose zxid is not known counts as unreachable, so that it gets no lag.
+/// Returns the status of each server. A server with an unknown zxid counts as unreachable, so that no lag is computed for
+/// it.
 std::vector<member_status> statuses_of(const std::vector<server_info>& servers) {
   std::vector<member_status> all;
   all.reserve(servers.size());

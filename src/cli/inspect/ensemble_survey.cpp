@@ -25,7 +25,7 @@ bool is_same_host(const known_server& a, const known_server& b) {
 
 bool is_same_address(const known_server& a, const known_server& b) { return a.port == b.port && is_same_host(a, b); }
 
-/// Whether two configurations have a server in common. A server may name itself by a wildcard.
+/// Whether two configurations have a server in common. A server's own line may have a wildcard address.
 bool is_same_ensemble(const published_config& a, const published_config& b) {
   return std::any_of(a.servers.begin(), a.servers.end(), [&b](const published_server& one) {
     const auto* other = b.find(one.id);
@@ -112,7 +112,8 @@ class surveyor {
     for (std::size_t i = 0; i < asked.size(); ++i) asked[i]->identity = std::move(identities[i]);
   }
 
-  /// Takes the configuration of the ensemble to which most listed servers belong: the newest, and preferably the leader's.
+  /// Chooses the configuration of the ensemble to which most listed servers belong. It prefers the newest, and then the
+  /// leader's.
   void choose_config() {
     const auto& all = found_.servers;
     const auto rank = [&all](const surveyed_server& one) {
@@ -158,7 +159,7 @@ class surveyor {
         one->same_as = first->server.name;
       }
     }
-    // A single address may be a load balancer. Then the server that has answered is also looked for at its own address.
+    // A single address may be a load balancer. The server that has answered there is then also queried at its own address.
     for (const auto& entry : found_.config.servers) {
       if (all.size() == 1 || member_with(entry.id) == all.end()) sought_.push_back({entry});
     }
@@ -180,7 +181,8 @@ class surveyor {
     return shared ? std::optional(port) : std::nullopt;
   }
 
-  /// Servers behind sidecars all publish the same loopback address, which then leads to none of them.
+  /// Returns the server's published client address, unless it is ambiguous. Servers behind sidecars all publish the same
+  /// loopback address, which leads to none of them.
   [[nodiscard]] std::optional<detail::host_and_port> distinct_client_address(const published_server& entry) const {
     const auto& all = found_.config.servers;
     const auto users =
@@ -262,7 +264,7 @@ class surveyor {
     return std::any_of(found_.servers.begin(), found_.servers.end(), is_unidentified);
   }
 
-  /// Adds the voters that are still sought. Observers are left out, because clients may have reasons to avoid them.
+  /// Adds the voters that the server list lacks. Observers are left out, because clients may have reasons to avoid them.
   void examine_unlisted() {
     auto& all = found_.servers;
     const auto listed = all.size();
@@ -314,7 +316,8 @@ class surveyor {
     }
   }
 
-  /// Keeps one entry for the server that has answered behind a load balancer: that for its own address, if it works.
+  /// Removes the duplicate entry of a server that has answered through a load balancer. The entry with the server's own
+  /// address stays if that address works.
   void prefer_own_address() {
     auto& all = found_.servers;
     const auto own = std::find_if(all.begin() + 1, all.end(),
@@ -357,7 +360,7 @@ class surveyor {
     }
   }
 
-  /// A leader with leaderServes=no replies like a server that is outside the quorum.
+  /// Allows for a leader with leaderServes=no, which replies like a server that is outside the quorum.
   void doubt_hidden_leader() {
     const auto together = testing::judge(found_.members());
     if (together.leader || together.serving == 0) return;
@@ -369,7 +372,7 @@ class surveyor {
     }
   }
 
-  /// The leader can vouch for unlisted voters that this host cannot reach, for example because of a firewall.
+  /// Asks the leader whether the unlisted voters are in sync, if this host cannot reach them, for example due to a firewall.
   void ask_leader() {
     auto& all = found_.servers;
     const auto is_out_of_reach = [](const surveyed_server& one) {
@@ -381,7 +384,7 @@ class surveyor {
     });
     if (leader == all.end() || std::none_of(all.begin(), all.end(), is_out_of_reach)) return;
     const auto mntr = read_values(query_servers({leader->server}, {"mntr"}, step_deadline())[0][0].text, '\t');
-    // The first number includes servers that were removed but are still running.
+    // zk_synced_followers includes servers that were removed but are still running, so subtract them.
     const auto followers = value_of(mntr, "zk_synced_followers").value_or(0) -
                            value_of(mntr, "zk_synced_non_voting_followers").value_or(0);
     const auto& entries = found_.config.servers;
@@ -451,7 +454,7 @@ data_survey survey_data(const connection_settings& with, const ensemble_survey& 
   if (found.comparison.differs()) return found;
   found.digests_agree = !found.comparison.majority.empty();
 
-  // A server reads its zxid and its number of znodes at different moments, so a difference has to show twice.
+  // A server reads its zxid and its number of znodes at different moments, so a difference counts only if it is seen twice.
   const auto first = testing::compare_data(counts, size);
   for (const auto& one : members) {
     const auto is_in = [&one](const auto& names) { return std::count(names.begin(), names.end(), one.name) > 0; };

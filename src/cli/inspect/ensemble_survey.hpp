@@ -32,7 +32,8 @@ struct surveyed_server {
 
   /// False for an alias, whose state only repeats that of another entry.
   [[nodiscard]] bool is_distinct() const noexcept { return relation != server_relation::alias; }
-  /// A leader keeps the /zookeeper/config of its snapshot, even if its zoo.cfg has been edited since.
+  /// Whether the configuration may be stale. A leader keeps the /zookeeper/config of its snapshot, even after an edit of
+  /// zoo.cfg.
   [[nodiscard]] bool may_have_old_config() const noexcept {
     return identity.is_from_znode && state.status.role == testing::member_role::leader;
   }
@@ -68,7 +69,7 @@ struct ensemble_survey {
   [[nodiscard]] std::vector<known_server> serving() const;
   /// The same servers, and those that have responded without reporting their role. They may answer other commands.
   [[nodiscard]] std::vector<known_server> reachable() const;
-  /// What a command misses if it queries only the reachable servers, as one sentence for each cause.
+  /// Returns a sentence for each reason why a query of the reachable servers misses a part of the ensemble.
   [[nodiscard]] std::vector<std::string> gaps() const;
 };
 

@@ -27,8 +27,8 @@ struct server_identity {
 [[nodiscard]] std::vector<server_identity> identify_servers(const connection_settings& with,
                                                             const std::vector<known_server>& servers, duration timeout);
 
-/// The entry for client_options::hosts that leads to `server`. If a host name stands for several servers, TLS and
-/// Kerberos need that name, so the entry can also lead to one of the others.
+/// Returns the value for client_options::hosts that connects to `server`. TLS and Kerberos need the host name. If that name
+/// resolves to several servers, the client may therefore connect to another of them.
 [[nodiscard]] std::string session_address(const connection_settings& with, const known_server& server);
 
 /// With TLS or Kerberos, the client needs the host names, and tries their addresses in any order. This shortens the

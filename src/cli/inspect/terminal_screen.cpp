@@ -36,8 +36,9 @@ terminal_screen::terminal_screen() {
     const pid_t us = ::getpgrp();
     keeper_ = ::fork();
     if (keeper_ == 0) {
-      // Only async-signal-safe calls are allowed here, because the parent may have threads. Signals stay blocked, and
-      // the keeper has its own process group, which the terminal's signals do not reach. So it outlives the parent.
+      // Only async-signal-safe calls are allowed here, because the parent may have threads. This child must outlive the
+      // parent to restore the terminal. So its signals stay blocked, and it gets its own process group, which the terminal's
+      // signals do not reach.
       ::setpgid(0, 0);
       ::close(ends[1]);
       ::signal(SIGTTOU, SIG_IGN);

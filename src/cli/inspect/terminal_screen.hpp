@@ -44,7 +44,7 @@ class terminal_screen {
   void give_back() const;
 
   termios before_{};
-  /// The write end of a pipe. The keeper exits when it reads a byte, and restores the terminal at EOF.
+  /// The write end of a pipe to the child process. The child exits when it reads a byte, and restores the terminal at EOF.
   detail::descriptor keeper_end_;
   pid_t keeper_ = -1;
 };

@@ -290,7 +290,7 @@ class top {
   [[nodiscard]] bool done() const { return asked_.count > 0 && blocks_ == asked_.count; }
 
   void follow(ensemble_survey survey) {
-    // The followers are kept if possible, because a rate needs two samples.
+    // Keep the existing activity_follower objects if possible, because a rate needs two samples.
     const auto is_same = [](const surveyed_server& a, const surveyed_server& b) {
       return a.server.name == b.server.name && (a.listed || a.server.addresses == b.server.addresses);
     };

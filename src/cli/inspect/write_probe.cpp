@@ -57,7 +57,7 @@ void probe_writes(const connection_settings& with, ensemble_survey& survey) {
   }
   if (members.empty() || survey.quorum() == quorum_state::lost) return;
   std::vector<error> failures;
-  // A healthy ensemble costs one session.
+  // Try one server first, so that the probe opens only one session on a healthy ensemble.
   for (const auto& servers : {std::vector{members.front()}, members}) {
     failures = failures_to_commit(with, servers);
     // The probe can fail for reasons of its own, such as wrong credentials. The zxid then shows whether writes commit.

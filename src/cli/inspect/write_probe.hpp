@@ -11,7 +11,8 @@ namespace zkr::cli {
 /// It does nothing if the survey has found no quorum. It advances the zxid, so compare the servers' data first.
 void probe_writes(const connection_settings& with, ensemble_survey& survey);
 
-/// Whether requests are waiting on a server, or sessions do not open. Commands that are run often probe only then.
+/// Whether requests are waiting on a server, or sessions do not open. Frequent commands call probe_writes() only in that
+/// case.
 [[nodiscard]] bool writes_may_stall(const ensemble_survey& survey);
 
 }  // namespace zkr::cli

@@ -29,7 +29,8 @@ std::string apache_problem_with(const std::filesystem::path& file, std::string (
 
 std::string apache_problem_with_zoo_cfg(const std::filesystem::path& file) {
   return apache_problem_with(file, [](std::string_view bytes) {
-    // Java takes the mark for a part of the key, and ZooKeeper ignores unknown keys. Before a comment it does no harm.
+    // Java reads a byte order mark as part of the first key, which ZooKeeper then ignores. Before a comment, the mark is
+    // harmless.
     constexpr std::string_view mark = detail::utf8_byte_order_mark;
     for (std::size_t at = bytes.find(mark); at != std::string_view::npos; at = bytes.find(mark, at + 1)) {
       const std::string_view next = bytes.substr(at + mark.size(), 1);

@@ -94,10 +94,10 @@ using members_list = std::vector<ensemble_member>;
 bool member_runs(const ensemble_member& one) { return one.process().has_value(); }
 bool votes_with_data(const ensemble_member& one) { return one.votes() && one.has_data(); }
 bool runs_with_data(const ensemble_member& one) { return votes_with_data(one) && member_runs(one); }
-/// Apache ZooKeeper would serve the snapshot, without the writes that came after it.
+/// Whether a voter has a snapshot but no log. Apache ZooKeeper would serve that snapshot, without the later writes.
 bool lacks_logs(const ensemble_member& one) { return one.votes() && one.has_snapshot() && !one.has_log(); }
 
-/// `init` writes an absolute dataDir, which a moved or copied directory keeps.
+/// Whether the ensemble's directory was moved or copied. Its zoo.cfg then still has the absolute dataDir that `init` wrote.
 bool is_relocated(const std::filesystem::path& folder, const std::filesystem::path& data) {
   std::error_code none;
   const auto origin = data.parent_path();
@@ -194,7 +194,7 @@ class starter {
   /// Says why the voter must not start, because the ensemble could lose committed writes. Returns "" if it may.
   [[nodiscard]] std::string problem_with_data_of(const ensemble_member& one) const {
     const std::string data = one.config().value("dataDir");
-    // An option that stayed in a start script would let the server vote after the loss of its disk.
+    // Reject a needless --new. If the option stayed in a start script, the server could vote after the loss of its disk.
     if (is_new_ && count([](const auto& any) { return any.votes() && !(any.has_snapshot() && any.has_log()); }) == 0)
       return fmt::format("member {} has data; start it without --new", one.number());
     if (is_new_) return {};
@@ -218,7 +218,7 @@ class starter {
           "restore a backup. To accept the loss, give --new",
           one.number(), data);
     }
-    // The files of init look the same in a new ensemble and on a new disk, but only the latter can follow a leader.
+    // The files of `init` look the same in a new ensemble and on a replaced disk. Only in the second case is there a leader.
     if (!one.needs_data_to_vote() || one.has_snapshot() || !exists(one.initialize_file(), none)) return {};
     const auto here = count([](const auto& any) { return any.votes() && any.has_snapshot(); });
     if (here >= majority() || reaches_quorum(remote_voters(), majority() - here)) return {};
@@ -254,8 +254,8 @@ class starter {
     return exit_status::ok;
   }
 
-  /// Members without data must never elect a leader that lacks committed writes, such as one of themselves. The members
-  /// with data would then discard those writes.
+  /// Decides when the member `next` may start. Members without data must never elect a leader that lacks committed writes,
+  /// because the members with data would then discard those writes.
   [[nodiscard]] turn turn_of(const ensemble_member& next, const std::vector<member_status>& answers) const {
     if (!next.votes() || next.has_data()) return turn::now;
     if (testing::judge(of_running(answers)).leader) return turn::now;  // there is a leader, so it can only follow
@@ -315,7 +315,8 @@ class starter {
     return has_leader(local);
   }
 
-  /// Gives each voter a transaction log, so that the next start does not take an unused server for one that has lost its logs.
+  /// Makes each voter write a transaction log, so that the next start does not mistake an unused server for one that has
+  /// lost its logs.
   void create_logs(const std::vector<member_status>& answers) const {
     const auto serving =
         std::ranges::find_if(answers, [](const member_status& one) { return testing::judge({one}).serving > 0; });

@@ -62,8 +62,7 @@ std::optional<std::int64_t> session_from(const nlohmann::json& value) {
 /// for `delay`. `times` may be "always". Missing fields keep their defaults.
 ///
 /// @par Errors  invalid_argument: a field or an enumerator is unknown, or a value has the wrong type or is out of
-/// range.
-///              The message names it.
+/// range. The message names it.
 result<fault_rule> rule_from(const nlohmann::json& object) {
   if (!object.is_object()) return error(errc::invalid_argument, "fault rule", {}, "must be a JSON object");
   fault_rule rule;

@@ -87,7 +87,7 @@ class exchange {
   const http_gate& gate_;
   http_request request_;
   http_answer answer_;
-  bool is_large_ = false;  ///< The gate has allowed a body of any size.
+  bool is_large_ = false;  ///< The request is allowed a body of any size.
 };
 
 /// Each connection has its own thread, because a handler may block. The library opens its descriptors with close-on-exec,

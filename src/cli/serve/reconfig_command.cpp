@@ -94,7 +94,7 @@ class host_matcher {
     for (const auto& [host, lookup] : lookups) addresses_[host] = lookup.get(until).addresses;
   }
 
-  /// A host that is not in the lines counts as a numeric address.
+  /// A host that appears in no server.N line is treated as a numeric address.
   [[nodiscard]] bool same(const std::string& a, const std::string& b) const {
     const auto of_a = addresses_of(a);
     return a == b || std::ranges::find_first_of(of_a, addresses_of(b)) != of_a.end();
@@ -202,7 +202,7 @@ std::string quorum_problem(const char* which, const detail::published_config& co
       which, voters - missing.size(), voters, voters / 2 + 1, fmt::join(missing, ", "));
 }
 
-/// Returns which address `next` gives to two listeners, or an empty string. A line need not name its server's client port.
+/// Returns a message if `next` assigns one address to two listeners, or "". A server.N line need not have a client port.
 std::string address_problem(const detail::published_config& next, const serving_voters& serving,
                             const host_matcher& hosts) {
   std::vector<std::pair<std::int64_t, detail::host_and_port>> taken;
@@ -213,7 +213,8 @@ std::string address_problem(const detail::published_config& next, const serving_
         !client && found != serving.end() && !found->second.addresses.empty()) {
       client = {found->second.addresses.front(), found->second.port};
     }
-    // A client port counts only on that host, because each server can have its own loopback address.
+    // Check the client port only if it is on the same host as the quorum port, because each server can have its own loopback
+    // address.
     if (client && hosts.same(client->host, one.quorum.host)) addresses.push_back(*client);
     for (const auto& address : addresses) {
       for (const auto& [id, other] : taken) {
@@ -265,7 +266,8 @@ int apply_reconfig(operations& client, const server_lines& lines, std::uint64_t 
   return reject_reconfig("the reply was lost, and the change may still be applied; check with zkr reconfig");
 }
 
-/// Apache removes clientPort from the zoo.cfg of a server whose line names it, so a line without it would leave no port.
+/// Adds the current client address to each replaced line that has none. Apache removes clientPort from zoo.cfg once the
+/// server.N line has that port, so the server would otherwise have no client port.
 void keep_client_addresses(server_lines& added, const server_lines& kept, const detail::published_config& current,
                            const host_matcher& hosts) {
   const auto changed = detail::read_published_config(config_text_of(added));

@@ -16,7 +16,7 @@ namespace {
 
 error wrong(std::string why) { return error(errc::invalid_argument, "settings", {}, std::move(why)); }
 
-/// What `server::change` takes over.
+/// The keys of zoo.cfg that `server::change` can apply at run time.
 constexpr std::array<std::string_view, 14> changeable{"maxClientCnxns",
                                                       "maxCnxns",
                                                       "minSessionTimeout",
@@ -51,7 +51,7 @@ std::string listed(const std::set<std::string>& keys) {
   return list.empty() ? "none" : list;
 }
 
-/// Standard input and pipes are empty when they are read a second time. A missing file is an error for the caller to log.
+/// Returns false for standard input and pipes, which are empty when they are read again. The caller logs a missing file.
 bool can_be_reloaded(const std::string& file) {
   std::error_code ignored;
   return !file.empty() && file != "-" && !std::filesystem::is_other(file, ignored);

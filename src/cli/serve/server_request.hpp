@@ -27,8 +27,7 @@ struct server_request {
 /// Merges the configuration file and the options. The options take precedence.
 ///
 /// @par Errors  invalid_argument: `detail` says what is wrong, and where. io_error: a file cannot be read; the reason
-/// is
-///              printed on standard error.
+///              is printed on standard error.
 [[nodiscard]] result<backend::configuration> read_settings(const server_request& asked);
 
 /// The current settings of a running server.

@@ -141,7 +141,8 @@ std::optional<std::int64_t> end_of_gap(const backend::data_folder& in, std::int6
   if (next && *next > last + 1 && !backend::starts_epoch(*next - 1)) return next;
   for (const auto& one : in.list_snapshots().value_or(std::vector<backend::data_file>())) {
     if (one.zxid <= last || (next && one.zxid >= *next)) continue;
-    // Any election can leave a snapshot at the start of its epoch, so only the content tells.
+    // Any election can leave a snapshot at the start of its epoch, so only the snapshot's content shows whether there is a
+    // gap.
     if (!backend::starts_epoch(one.zxid) || may_have_changes_after(in, one, last)) return one.zxid;
   }
   return std::nullopt;

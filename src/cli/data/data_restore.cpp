@@ -132,8 +132,9 @@ result<void> stage_and_publish(backend::file_system& files, const backend::datab
   return files.rename(finished, placeholder);
 }
 
-/// A server takes a directory without a snapshot for a new one, and would serve an empty tree from it. So until the
-/// snapshot is complete, version-2 is a regular file, on which no server can start. That file also excludes other restores.
+/// Writes `state` as a new data directory. A server would serve an empty tree from a directory without a snapshot. So until
+/// the snapshot is complete, version-2 is a regular file, on which no server can start. That file also excludes other
+/// restores.
 int write_restored(const backend::database& state, const std::string& output) {
   const auto files = backend::make_posix_file_system();
   if (const auto made = files->make_directory(output); !made) return print_error(made.error());
@@ -147,7 +148,7 @@ int write_restored(const backend::database& state, const std::string& output) {
   auto done = files->sync_directory(output);
   if (done) done = stage_and_publish(*files, state, staging, placeholder);
   if (done) done = files->sync_directory(output);
-  // After a failure the placeholder stays, for the same reason as after a kill.
+  // After a failure, version-2 stays a regular file, so that no server starts on the incomplete directory.
   if (!done) return print_error(done.error());
   std::error_code ignored;
   std::filesystem::remove_all(staging, ignored);

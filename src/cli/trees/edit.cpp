@@ -87,8 +87,9 @@ class editor_loop final : public command_loop {
   bool is_interrupted = false;       ///< Ctrl-C has ended the editor.
 
  private:
-  /// The supervisor is forked before the file exists, so it gets the file's name in the environment. The traps
-  /// keep the shell alive while the editor handles a signal: in Emacs, Ctrl-G sends SIGINT.
+  /// Returns the shell command that runs the editor. The file's name is passed in the environment, because the supervisor
+  /// process is forked before the file exists. The traps keep the shell alive while the editor handles a signal, such as the
+  /// SIGINT from Ctrl-G in Emacs.
   static std::string shell_line() {
     return fmt::format(R"(trap : INT QUIT TERM; set -- "$ZKR_FILE"; unset ZKR_FILE; {} "$@")", editor());
   }

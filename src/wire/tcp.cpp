@@ -19,7 +19,8 @@ namespace {
 
 using asio::ip::tcp;
 
-/// A socket or an acceptor that only lends its descriptor to Asio, whose own descriptors would survive fork and exec.
+/// A socket or an acceptor whose descriptor is opened outside Asio, because Asio's own descriptors would survive fork and
+/// exec.
 template <typename Socket>
 class local_socket : public Socket {
  public:
@@ -27,7 +28,7 @@ class local_socket : public Socket {
   local_socket(local_socket&&) noexcept = default;
   ~local_socket() { close(); }
 
-  /// If `opened` is empty, returns errno.
+  /// Takes over the descriptor `opened`. If `opened` is empty, the function returns errno.
   std::error_code adopt(const tcp& protocol, detail::local_descriptor opened) {
     if (!opened) return {errno, std::system_category()};
     owned_ = std::move(opened);

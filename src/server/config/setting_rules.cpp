@@ -140,7 +140,7 @@ std::string read_words(settings& into, text value) {
 }
 
 written write_words(const settings& from) {
-  if (from.server.require_sasl && !from.words_named) return {};  // An asterisk in a file would allow more.
+  if (from.server.require_sasl && !from.words_named) return {};  // An explicit "*" would allow more commands.
   std::string joined;
   for (const std::string& word : from.server.four_letter_words) joined.append(joined.empty() ? "" : ", ").append(word);
   return joined;

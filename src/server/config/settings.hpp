@@ -50,9 +50,9 @@ struct server_settings {
   secure_settings secure;
 
   bool words_named = false;             ///< Whether the list of four-letter commands is not the default.
-  bool make_folders = true;             ///< Where those for data are missing. Else the start is refused.
-  std::int64_t pre_alloc_kib = 65'536;  ///< Understood, and without effect: logs are not allocated ahead.
-  /// 0: old snapshots and logs stay for ever. Otherwise they go with each new snapshot, whatever the number.
+  bool make_folders = true;             ///< Whether to create missing data directories, instead of failing.
+  std::int64_t pre_alloc_kib = 65'536;  ///< Accepted but ignored, because logs are not preallocated.
+  /// With 0, old snapshots and logs are kept forever. Any other value purges them after each new snapshot.
   std::chrono::milliseconds purge_interval = std::chrono::hours(1);
 };
 

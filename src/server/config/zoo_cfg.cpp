@@ -201,7 +201,7 @@ server_options configuration::options() const {
     made.only_tls = origin("clientPort") == "default";
     if (!secure.address.empty()) made.address = secure.address;
   }
-  // With require_sasl, the default asterisk leaves some commands out. An asterisk that the operator wrote allows all.
+  // With require_sasl, the default whitelist omits the commands that reveal znodes or sessions. An explicit "*" allows all.
   if (settings_.words_named && made.require_sasl && std::ranges::count(made.four_letter_words, "*") != 0)
     made.four_letter_words.insert(made.four_letter_words.end(), revealing_words.begin(), revealing_words.end());
   if (settings_.purge_interval == std::chrono::hours(0)) {

@@ -33,7 +33,7 @@ std::vector<fault_report> fault_board::report() const {
 }
 
 bool fault_board::wait(fault_id which, std::uint64_t times, std::chrono::milliseconds within) const {
-  // Bounded: the clock plus the largest duration would overflow.
+  // Limit the wait, because adding the largest duration to the clock would overflow.
   constexpr std::chrono::milliseconds longest = std::chrono::hours(24);
   std::unique_lock lock(mutex_);
   std::optional<std::uint64_t> fired;

@@ -16,7 +16,7 @@ bool is_number(std::string_view text, int base, std::optional<int> wanted) {
   return detail::parse_into(text, number, base) && (!wanted || number == *wanted);
 }
 
-/// Takes the same time wherever the two differ, so that a client cannot guess a proof byte by byte.
+/// Compares in constant time, so that a client cannot guess a proof byte by byte.
 bool is_same_proof(std::string_view one, std::string_view other) {
   if (one.size() != proof_bytes || other.size() != proof_bytes) return false;
   volatile unsigned difference = 0;
@@ -68,7 +68,7 @@ std::optional<std::string> digest_md5::judge(std::string_view response) {
   if (has("authzid")) facts.authorisation = text("authzid");
   const std::string expected = digest_md5_response(known->second, facts, "AUTHENTICATE");
   if (!is_same_proof(text("response"), expected)) return std::nullopt;
-  // Whomever it wants to act for: like Apache, it is who has proved to be here.
+  // Like Apache, ignore the authorization ID that the client asks for, and use the user who has authenticated.
   user_ = known->first;
   return "rspauth=" + digest_md5_response(known->second, facts, "");
 }

@@ -233,7 +233,7 @@ void processor::handle_connect(connection& who, std::string_view frame, instant 
   // A client that has seen a newer zxid than this server is rejected below, because it would see time run backwards.
   if (!asked) return give_up(who, "malformed handshake");
   ++statistics_.handshakes;
-  // A holder from before a restart must learn at once that its session is gone, because its lock is free again.
+  // A lock holder from before a restart must learn at once that its session is gone, because its lock is free again.
   const bool is_forgotten = options_.forgets_at_restart && asked->session_id != 0 &&
                             asked->last_zxid_seen > state_.last_zxid() && sessions_.find(asked->session_id) == nullptr;
   if (!profile_.keeper && !is_forgotten && asked->last_zxid_seen > who.sees->state.last_zxid()) {

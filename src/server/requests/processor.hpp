@@ -88,7 +88,7 @@ struct processor_options {
   std::size_t max_watches_per_connection = 1'000'000;     ///< A connection that sets more is closed.
   std::size_t max_output_bytes = std::size_t{64} << 20U;  ///< A connection with more pending output is closed.
   sequence_numbering numbering = {};  ///< If it is empty, a znode gets the count of its parent's creations.
-  /// The server is standalone without a data directory. A client with a newer zxid then comes from an earlier run.
+  /// Whether the server is standalone and has no data directory. A client with a newer zxid then comes from an earlier run.
   bool forgets_at_restart = false;
   std::size_t max_multi_read_ops = 1000;  ///< A larger `multiRead` is rejected. With 0, there is no limit.
 };

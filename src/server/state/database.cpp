@@ -136,7 +136,7 @@ class database::applier {
     if (into_.removal_sets_pzxid_) parent->pzxid = std::max(parent->pzxid, header_.zxid);
     node* found = into_.nodes_.find(path);
     if (found == nullptr || is_builtin(found->path)) return errc::no_node;
-    // It has children only if Apache's snapshot holds a later znode of this name. The log creates them all again.
+    // The znode has children only if Apache's snapshot holds a later znode of this name. The log creates them all again.
     while (found->first_child != nullptr) {
       const node* leaf = found;
       while (leaf->first_child != nullptr) leaf = leaf->first_child;

@@ -80,7 +80,7 @@ result<std::optional<std::string_view>> log_reader::next() {
   return std::optional(payload);
 }
 
-// A server writes from front to back. If the examination has seen a later entry, a second read finds this one complete.
+// A running server writes from front to back. So if a later entry exists, a second read finds this entry complete.
 result<log_tail> log_reader::tail() {
   for (bool is_repeated = false;; is_repeated = true) {
     auto found = examine_tail(from_, offset_);
@@ -89,7 +89,7 @@ result<log_tail> log_reader::tail() {
     const auto entry = next();
     if (!entry.has_value()) return entry.error();
     if (*entry) return log_tail{log_tail::kind::growing, "a running server is writing to this log", found->end};
-    // A read that overlaps a write can see any mixture of old and new bytes, so damage has to show twice.
+    // A read that overlaps a write can see any mixture of old and new bytes, so damage counts only if two reads find it.
     if (found->is == log_tail::kind::torn || is_repeated) return found;
   }
 }

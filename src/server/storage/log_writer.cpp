@@ -16,7 +16,8 @@ result<void> log_writer::append(std::string_view entries, std::int64_t first) {
     file_ = *std::move(made);
     size_ = log_header_bytes;
   }
-  // A write would hide a truncation behind a hole, and only a write reveals that a copy has replaced the file.
+  // Check the file before and after the write. Writing to a truncated file would hide the truncation behind a hole, and only
+  // a write reveals that a copy has replaced the file.
   if (auto failed = check_size(); !failed) return failed;
   if (auto failed = file_->write(size_, entries); !failed) return failed;
   size_ += entries.size();

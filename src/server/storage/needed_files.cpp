@@ -25,7 +25,7 @@ result<void> needed_files::add_logs(const data_folder& folder, std::int64_t last
 void needed_files::add_snapshot(const std::string& path, std::int64_t zxid) {
   const auto size = files_.current_size(path).value_or(0);
   const std::lock_guard lock(mutex_);
-  if (zxid < snapshot_zxid_) return;  // A restore has overtaken it.
+  if (zxid < snapshot_zxid_) return;  // A restore has written a newer snapshot meanwhile.
   snapshot_zxid_ = zxid;
   std::erase_if(by_path_, [zxid](const auto& one) { return one.second.last <= zxid; });
   by_path_[path] = {size, zxid};

@@ -52,7 +52,7 @@ class loader {
     while (true) {
       if (auto failed = load_snapshot(*snapshots); !failed) return std::move(failed).error();
       report_.lacked_acls = !node_without_acl(into_).empty();
-      // A running server may have started another log, whose transactions the snapshot holds in parts.
+      // A running server may have started another log meanwhile, and the snapshot may hold some of that log's transactions.
       logs = from_.list_logs();
       if (!logs) return logs.error();
       if (auto failed = replay(*logs); !failed) return std::move(failed).error();
@@ -103,7 +103,7 @@ class loader {
     return error(errc::io_error, "open", from_.snapshots(), "no snapshot is old enough");
   }
 
-  // A restore is in no log, so an older snapshot can replace a damaged one only if the logs reach that far.
+  // No log records a restore, so an older snapshot can replace a damaged one only if the logs reach the damaged one's zxid.
   result<void> check_skipped() const {
     if (!skipped_ || options_.exactly || into_.last_zxid() >= skipped_->zxid) return {};
     return error(
@@ -216,7 +216,8 @@ class loader {
     return {};
   }
 
-  // No advice may change the folder: the log can hold later transactions, and a server may be writing to it.
+  // The error must not advise changing the directory: the log can hold later transactions, and a server may be writing to
+  // it.
   std::string recovery_advice() const {
     if (may_be_written()) {
       return "; a server may be using this directory, and its memory may hold the only intact copy; change no "

@@ -26,7 +26,7 @@ struct recovered {
   /// The tree digest that the log records for the last transaction, if it records one.
   std::optional<std::uint64_t> digest;
   bool contradicts_digest = false;  ///< The loaded tree has another digest.
-  /// Set if the snapshot holds parts of the transactions up to this one, and the logs end earlier.
+  /// Set if the snapshot holds some effects of the transactions up to this zxid, and the logs end before this zxid.
   std::optional<std::int64_t> incomplete_until;
   std::vector<std::string> notes;  ///< Notes for the operator, such as skipped snapshots and truncated entries.
 

@@ -96,7 +96,7 @@ std::string store::purge_before(const recovered& loaded, const database& state) 
   if (!loaded.logs_reach_snapshot() || !loaded.warning().empty()) return {};
   const auto purged = remove_old_files(folder_, options_.snapshots_kept, loaded.snapshot_zxid);
   if (!purged) return "old files could not be deleted: " + purged.error().message();
-  // An operator who has asked for a longer history can lower that number, and must be the one to decide.
+  // If the operator keeps more snapshots than the default, only the operator may decide to delete some to free space.
   if (options_.snapshots_kept > store_options().snapshots_kept) return {};
   const auto more = make_space(folder_, state, loaded.snapshot_zxid);
   if (!more) return "old files could not be deleted: " + more.error().message();

@@ -18,7 +18,6 @@
 #include "zkrecipes/result.hpp"
 
 namespace zkr::recipes {
-namespace {
 
 /// The five time fields of a crontab line, with the meaning that Debian's cron gives them.
 class cron_fields {
@@ -43,6 +42,8 @@ class cron_fields {
 
   field minutes_, hours_, days_, months_, weekdays_;
 };
+
+namespace {
 
 constexpr std::int64_t seconds_per_day = 86'400;
 /// Cron treats a change of three hours or more as a clock correction, not as daylight saving time.
@@ -120,6 +121,8 @@ std::vector<std::int64_t> cron_instants(const local_reading& reading, bool fixed
   return compensates ? std::vector{reading.before} : std::vector{reading.before, reading.after};
 }
 
+}  // namespace
+
 result<cron_fields> cron_fields::parse(std::string_view expression) {
   auto words = zkr::detail::split(expression, " \t");
   std::erase(words, std::string_view());
@@ -179,7 +182,6 @@ std::optional<std::int64_t> cron_fields::nearest(const time_zone& zone, std::int
   return best;
 }
 
-}  // namespace
 }  // namespace zkr::recipes
 
 namespace zkr {

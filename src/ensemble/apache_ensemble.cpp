@@ -24,7 +24,6 @@
 #include "zkrecipes/result.hpp"
 
 namespace zkr::testing {
-namespace {
 
 /// A private network for an ensemble. It has one namespace for each member, and one for a router between the members
 /// and this process. The router can drop packets silently, in one direction or both, like a failing network.
@@ -68,6 +67,8 @@ class ensemble_network {
   std::set<std::pair<std::string, std::string>> cuts_;
 };
 
+namespace {
+
 constexpr int networks = 512;  // each with 256 addresses, in 198.18.0.0/15
 constexpr std::size_t router = 253;
 
@@ -90,6 +91,8 @@ std::string unused_name() {
   static std::atomic<int> made = 0;
   return fmt::format("zkr{}-{}", ::getpid(), ++made);
 }
+
+}  // namespace
 
 bool ensemble_network::possible() {
   static const bool can = [] {
@@ -188,6 +191,8 @@ result<void> ensemble_network::heal() {
   if (!run(script)) return error(errc::io_error, "ensemble", {}, "cannot remove the network partitions");
   return {};
 }
+
+namespace {
 
 namespace fs = std::filesystem;
 using namespace std::chrono_literals;

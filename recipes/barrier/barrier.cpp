@@ -68,7 +68,8 @@ void barrier_change_machine::begin() {
   enter("guarding");
   if (needs_parents_) make_directory(parent_, {.mode = create_mode::persistent, .acl = options_.parent_acl});
   guard_ = join_path(parent_, guard_stem_ + uuid());
-  // The first two operations fail unless the parent's ACL will also allow the guard's deletion.
+  // Creating and deleting a probe znode tests the parent's ACL. The transaction thus creates no guard that we could not
+  // delete.
   const auto probe = guard_ + "-probe";
   transaction writes;
   writes.create(probe, {}, {.acl = options_.acl}).remove(probe);
@@ -95,7 +96,7 @@ void barrier_change_machine::on_listed(settled<child_list> children) {
   bool is_set = false;
   for (const auto& name : children->names) {
     is_set = is_set || name == node_name(path());
-    // The length tells the guards of the barrier `a` from those of `a_b`.
+    // Compare the length too, because the guards of a barrier `a_b` start with the same prefix as those of a barrier `a`.
     if (name == own || name.size() != own.size() || !name.starts_with(guard_stem_)) continue;
     if (!earlier_guards_ || std::binary_search(earlier_guards_->begin(), earlier_guards_->end(), name))
       guards.push_back(name);
@@ -112,7 +113,8 @@ void barrier_change_machine::on_listed(settled<child_list> children) {
     is_set ? writes.remove(path()) : writes.create(path(), {}, {.acl = options_.acl});
     may_have_written();
   }
-  // A change is not repeated, because another client may have reversed it since.
+  // If the reply is lost, a transaction that changes the barrier is not retried. It may have been applied, and a retry would
+  // then undo a later call of another client.
   send_write(commit{std::move(writes)}, late_copy::use_new_name(guard_), &barrier_change_machine::on_written, [this] {
     discard(std::exchange(guard_, {}));
     is_changing_ ? fail(interruption(errc::connection_loss)) : begin();
@@ -176,7 +178,8 @@ class call_turn {
   using queue = std::deque<starter>;
   struct all_queues {
     std::mutex mutex;  // It also guards the queues.
-    /// The call_turn objects own the queues. Waiting calls refer to the client, so a shared_ptr here would form a cycle.
+    /// The call_turn objects own the queues. The client owns this map, and the waiting calls own the client, so a shared_ptr
+    /// here would form a cycle.
     std::map<std::string, std::weak_ptr<queue>> by_path;
   };
 

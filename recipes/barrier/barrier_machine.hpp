@@ -12,7 +12,7 @@ class barrier_machine final : public settled_machine {
   explicit barrier_machine(std::string path) : settled_machine("barrier", std::move(path)) {}
 
  private:
-  /// The write barrier makes a lagging server show every set() that has succeeded so far.
+  /// Reads the barrier's znode after a write barrier, so that even a lagging server shows every set() that has succeeded.
   ///
   /// A read sets its watch only if the znode exists. It needs the READ permission, without which servers send no events either
   /// (CVE-2024-23944).

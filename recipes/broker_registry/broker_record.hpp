@@ -39,8 +39,8 @@ struct incarnation {
 /// Whether the other process is certainly dead: it ran on this boot of this host and in this PID namespace, and its PID
 /// is now unused or belongs to a newer process. Returns false if anything is unknown.
 ///
-/// Two live namespaces never share a number. So a record with our namespace's number comes from our namespace, or from
-/// one that no longer exists.
+/// The kernel may reuse the number of a PID namespace, but only after that namespace has ended. So a process that recorded
+/// our namespace's number either ran in our namespace, or has died with its own.
 [[nodiscard]] bool proven_dead(const incarnation& other, const incarnation& ours);
 
 }  // namespace zkr::recipes

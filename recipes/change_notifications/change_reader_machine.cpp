@@ -96,7 +96,8 @@ void change_reader_machine::on_tree_event(const watch_fired& fired) {
   if (fired.path != path()) {
     if (parent_path(fired.path) != path()) return;
     const std::string name(node_name(fired.path));
-    // A child that is no notification is not counted. The next check then fails, and a listing reports the child's name.
+    // Count only notifications. Any other child makes the counts differ from the directory's stat, so on_checked() lists the
+    // directory, and that listing reports the unexpected name.
     if (sequence_of(name, settings_.prefix)) {
       const bool exists = announced_.exists[name] = fired.type == watch_event_type::created;
       ++(exists ? announced_.creations : announced_.deletions);
@@ -105,8 +106,9 @@ void change_reader_machine::on_tree_event(const watch_fired& fired) {
   on_watch();
 }
 
-/// The server sends the event for a change before any reply that shows it. So if the events explain the directory's
-/// stat, they give the same result as a listing.
+/// Compares the directory's stat with the creations and deletions that the persistent watch has reported. If the counts
+/// match, no event is missing, and no listing is needed. This works because the server sends the event for a change before
+/// any reply that shows the change.
 void change_reader_machine::on_checked(settled<stat_t> directory) {
   const auto events = std::exchange(announced_, {});
   const auto children = static_cast<std::uint32_t>(listed_stat_.num_children) + events.creations - events.deletions;
@@ -156,8 +158,8 @@ void change_reader_machine::list_after_barrier() {
   ask_behind(list_children{path(), true}, &change_reader_machine::on_listed, &change_reader_machine::on_watch);
 }
 
-/// Resets the reader's position after a restore, because new notifications may have lower zxids than those already reported,
-/// and the same names.
+/// Resets the reader's position after the servers were restored from a backup. New notifications may then reuse the names
+/// and zxids of notifications that were already reported, and the reader would skip them.
 void change_reader_machine::forget_lost_history(const stat_t& directory) {
   const position newest{directory.pzxid, static_cast<std::int32_t>(twice_creations(directory) / 2)};
   last_ = directory.czxid == directory_ ? std::optional(newest) : std::nullopt;
@@ -259,8 +261,8 @@ bool change_reader_machine::may_have_missed_changes() {
   return static_cast<std::size_t>(twice) != 2 * found_.size();
 }
 
-/// Deletes expired notifications. Every reader tries the same transaction, so deletions are batched even if notifications
-/// expire one by one.
+/// Deletes expired notifications. It waits until there are enough for a batch, because every reader of the directory sends
+/// the same transaction.
 void change_reader_machine::remove_old() {
   if (!settings_.retention || removing_) return;
   const auto newest = std::max_element(listed_.begin(), listed_.end(),
@@ -296,7 +298,8 @@ void change_reader_machine::remove_old() {
 }
 
 void change_reader_machine::on_removed(const std::vector<std::string>& names, settled<committed> gone) {
-  // no_auth concerns all notifications, because the directory's ACL governs deletions. Any other error concerns only one.
+  // no_auth applies to all notifications, because the directory's ACL governs deletions. Any other error applies only to the
+  // notification whose deletion failed.
   const auto culprit = gone || gone.is(errc::no_auth) ? std::nullopt : gone.error().failed_operation();
   for (std::size_t i = 0; i < names.size(); ++i) {
     const auto one = listed_.find(names[i]);

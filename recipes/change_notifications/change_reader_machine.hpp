@@ -18,7 +18,7 @@ struct change_reader_settings {
   std::string path;
   std::string prefix;
   std::optional<duration> retention;
-  /// A directory with more children is followed by a persistent watch instead of a listing per change.
+  /// If the directory has more children than this, the reader sets a persistent watch instead of listing it at each change.
   std::size_t most_listed = 32;
 };
 
@@ -29,7 +29,8 @@ class change_reader_machine final : public settled_machine {
   static constexpr int emit_report_ready = 1;
   /// The delay between retries if the server rejects the listing of the directory.
   static constexpr duration pause = std::chrono::seconds(1);
-  /// The interval between checks of a directory that has a persistent watch, which does not report unreadable children.
+  /// How often the reader checks the directory's stat while it relies on a persistent watch. That watch sends no event for a
+  /// child that the client may not read.
   static constexpr duration check_interval = std::chrono::seconds(10);
   /// The limits of one transaction that deletes expired notifications.
   static constexpr std::size_t most_removals = 500;

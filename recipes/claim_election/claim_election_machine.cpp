@@ -35,7 +35,7 @@ void claim_election_machine::on_epoch(settled<reply_value> found) {
   if (!found) {
     if (!found.is(errc::no_node)) epoch_error_ = found.error();
   } else if (const auto* read = std::get_if<node>(&*found)) {
-    epoch_ = epoch{read->stat, integer_in<std::int64_t>(read->data, 0, INT64_MAX - 1)};  // The next one must fit.
+    epoch_ = epoch{read->stat, integer_in<std::int64_t>(read->data, 0, INT64_MAX - 1)};  // The value + 1 must fit.
   } else {
     epoch_ = epoch{std::get<stat_t>(*found), std::nullopt};
   }
@@ -154,8 +154,8 @@ void claim_election_machine::on_claimed(settled<committed> results) {
 /// claim is recognised by the leader znode and the epoch together.
 void claim_election_machine::settle() {
   ask<read_operation>(read_node{options_.epoch_path}, &claim_election_machine::on_epoch);
-  // Checks that our guard znode exists, because only_while() needs it. Another campaign of this client may have sent the
-  // same claim with a different guard.
+  // Check that our guard znode exists, because only_while() relies on it. The leader znode alone does not prove that,
+  // because another campaign of this client may have created it, with the same data but a different guard.
   if (guard_) {
     ask_behind(check_exists{guard_->path()},
                [this](settled<stat_t> found) { attempt_.lacks_guard = found.is(errc::no_node); });
@@ -166,16 +166,16 @@ void claim_election_machine::settle() {
 
 void claim_election_machine::on_settled(settled<node> found) {
   claiming_ = false;
-  // A znode of our session that no campaign owns must come from a claim whose reply was lost. That claim is ours, or
-  // that of another campaign of this client.
+  // Take over the leader znode if it belongs to our session and no campaign owns it yet. Such a znode must come from a claim
+  // whose reply was lost, which either we or another campaign of this client sent.
   if (!found || found->stat.ephemeral_owner != session_id() || !claims_->take(session_id(), found->stat.czxid)) {
     if (found || found.is(errc::no_node)) discard_guard();
     return on_looked(found);
   }
   claim_ = claim{session_id(), found->stat.czxid, version_after(attempt_.version)};
   node_version_ = found->stat.version;
-  // The claim's second operation raised the leader znode to version 1, and its third wrote the epoch with the same
-  // zxid.
+  // Check that the leader znode comes from our claim. That transaction leaves the leader znode at version 1, and writes the
+  // epoch with the zxid that created the leader znode.
   const bool proven = found->data == options_.id && found->stat.version == 1 && epoch_ &&
                       epoch_->value == attempt_.value && epoch_->stat.version == claim_->epoch_version &&
                       epoch_->stat.mzxid == claim_->czxid;
@@ -231,7 +231,8 @@ void claim_election_machine::resign() {
   transaction writes;
   writes.check(options_.epoch_path, claim_->epoch_version);
   remove_at(writes, options_.path, node_version_);
-  // The guard znode's unique name makes a delayed copy fail. The two versions can repeat if their znodes are recreated.
+  // Deleting the guard znode, whose name is unique, makes a delayed copy of this transaction fail. The two version checks
+  // above are not enough, because recreated znodes can reach the same versions again.
   if (guard_) writes.remove(guard_->path());
   auto rule = guard_ ? late_copy::use_new_name(guard_->path())
                      : late_copy::accepted("Without a guard, it can delete a claim in a recreated tree.");
@@ -302,7 +303,7 @@ void claim_election_machine::resigned() {
   look();
 }
 
-/// Deletes the guard znode of a claim that does not own the leader znode. The guard remains if another client has deleted
+/// Deletes our guard znode when we do not own the leader znode. The guard is left behind if another client has deleted only
 /// our leader znode.
 void claim_election_machine::discard_guard() {
   if (guard_ && (epoch_error_ || (epoch_ && epoch_->stat.num_children != 0))) discard(guard_->path());

@@ -40,7 +40,7 @@ class claim_election_machine final : public settled_machine {
     std::int64_t value = 0;
     std::int32_t version = 0;     // the version before the write
     std::size_t guard_index = 0;  // the index of the operation that creates the guard
-    bool lacks_guard = false;     // a read after its lost reply did not find the guard
+    bool lacks_guard = false;     // the claim's reply was lost, and a later read found no guard
   };
   /// A leader znode that this campaign owns.
   struct claim {

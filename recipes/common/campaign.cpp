@@ -4,9 +4,9 @@
 #include "core/either_stop.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
-// Runs the machine of a candidate, for both elections. With a watchdog, the candidate joins the election when the
-// watchdog is healthy, and cancels its campaign when it is not. It repeats that until it leads or the caller's wait
-// ends, and loses its position each time.
+// Runs the machine of a candidate, for both elections. With a watchdog, the candidate joins the election when the watchdog
+// is healthy, and cancels its campaign when the watchdog is unhealthy. Each cancellation costs the candidate its position in
+// the queue. This repeats until the candidate leads or the caller's wait ends.
 namespace zkr::recipes {
 namespace {
 

@@ -14,7 +14,8 @@ namespace zkr::recipes {
 /// A machine that has lost the reply to its create recognises the znode by the owning session. Two machines of one
 /// client would both recognise it, so the znode belongs to the first one that calls take().
 ///
-/// It also remembers the versions that the lost writes of registrations expect, even after those registrations end.
+/// The register also remembers each write of a registration whose reply was lost, with the path and version that the write
+/// expects. The server may still apply such a write after its registration has ended.
 ///
 /// It is thread-safe.
 class claim_register {

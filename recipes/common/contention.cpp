@@ -10,7 +10,8 @@ namespace {
 
 /// One backoff pause takes at most the call's timeout divided by this number.
 constexpr int pauses_per_timeout = 8;
-/// The longest time that counts for one attempt. A slower attempt has waited for something else, such as a connection.
+/// The backoff counts at most this duration for one attempt. A slower attempt has waited for something else, such as a
+/// reconnect.
 constexpr duration longest_attempt = std::chrono::milliseconds(200);
 
 }  // namespace
@@ -23,7 +24,8 @@ duration contention::next_pause(const zkr::detail::deadline& call) {
   // The window also shrinks by the time for which the object has been idle.
   window_ -= std::min(window_, now - std::exchange(updated_at_, now));
   if (window_ == duration::zero() || age >= time_budget) return duration::zero();
-  // With the sixth power, the pauses are halved after a ninth of the timeout, and negligible after half of it.
+  // The pause shrinks with the sixth power of the time left. It is halved after a ninth of the timeout, and is negligible
+  // after half of the timeout.
   const double left = 1 - std::chrono::duration<double>(age) / time_budget;
   const double cubed = left * left * left;
   const auto longest =

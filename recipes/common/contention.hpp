@@ -8,9 +8,10 @@ namespace zkr::recipes {
 
 /// The backoff of one object whose writes race with those of other clients. It is thread-safe.
 ///
-/// Each attempt starts after a random part of a window, which grows with every lost race and shrinks with every won one. Two
-/// rules keep that fair. The window outlives a call, because a winner that started afresh would starve the losers. And a
-/// call pauses less as it gets older, so that it wins before its timeout.
+/// Each attempt first pauses for a random time up to a limit, the *window*. The window grows with every lost race, and
+/// shrinks with every won race. Two rules keep that fair. The window is kept from one call to the next, because a winner
+/// that started its next call without a pause would starve the losers. And a call pauses less as it gets older, so that it
+/// wins before its timeout.
 class contention {
  public:
   explicit contention(operations client) : client_(std::move(client)) {}

@@ -22,8 +22,9 @@ struct receipt_settings {
   bool raises_version = false;
 };
 
-/// Commits a transaction together with a receipt, which shows after a lost reply whether it was applied. The derived
-/// class supplies the writes and handles a rejection. recipes/shared_value/PROTOCOL.md has the state table.
+/// Commits a transaction that also writes a receipt, which is a marker znode. After a lost reply, the receipt shows whether
+/// the transaction was applied. The derived class supplies the writes and handles a rejection.
+/// recipes/shared_value/PROTOCOL.md has the state table.
 class receipted_machine : public settled_machine {
  protected:
   receipted_machine(receipt_settings at, std::shared_ptr<receipts> box);

@@ -14,7 +14,8 @@ namespace zkr::recipes {
 struct receipt {
   std::string path;
   stat_t stat;  ///< After the last write that is known to have been applied.
-  /// The receipt blocks a delayed copy of the transaction that created it, so it must stay until the session ends.
+  /// Whether the znode must be kept until the session ends. A delayed copy of the transaction that created the znode may
+  /// still arrive, and fails only as long as the znode exists.
   bool stays = false;
 };
 

@@ -131,7 +131,8 @@ duration update_queue::prepare() {
   return of_.races().next_pause(served.front()->limit);
 }
 
-// A call that has arrived after the read may join a write, because the write fails unless that read is still current.
+// Computes the data to write. A call that has arrived after the read `seen` may still join this write, because the write's
+// version check fails if that read is stale.
 versioned_node::next_data update_queue::plan(const node& seen) {
   for (const auto& one : first_calls(calls_per_attempt_)) {
     if (const auto why = one->limit.why_ended()) give_up(*one, *why);
@@ -251,7 +252,8 @@ result<node> versioned_node::update(change how, update_kind kind, call_options w
                         [&](handler<node> done) { updates_->add(std::move(how), kind, std::move(done), wait); });
 }
 
-// The loop wakes this thread for each change, and at its end. If `how` throws, destroying `resume` abandons the loop.
+// Runs an update whose function `how` runs on the calling thread. The update_loop wakes this thread whenever it needs new
+// data, and when it has ended. If `how` throws, `resume` is destroyed without a call, which ends the loop.
 result<node> versioned_node::update_here(change& how, update_kind kind, call_options wait) {
   struct rendezvous {
     handler<node> wake;

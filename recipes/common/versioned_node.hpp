@@ -23,8 +23,9 @@ struct versioned_node_settings {
   acl_list parent_acl = {};
   /// Set if the options are invalid. Every call then fails with this error.
   std::optional<error> refusal = std::nullopt;
-  /// Whether waiting updates share one write. The update functions then run on a library thread, and a result may pair a stat with
-  /// data that was never stored. So use it only if the application supplies no such function and sees no such stat.
+  /// Whether waiting updates are combined into one write. Their update functions then run on a library thread. Each caller
+  /// receives its own intermediate data, which may never have been stored, with the stat of the combined write. So set this
+  /// only if the application neither supplies the update function nor sees the stat.
   bool merges = false;
 };
 

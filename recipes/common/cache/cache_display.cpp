@@ -12,7 +12,8 @@ bool have_same_problem(const tree_snapshot& left, const tree_snapshot& right) no
 void cache_display::see(const stat_t& stat) noexcept { seen_ = std::max({seen_, stat.czxid, stat.mzxid, stat.pzxid}); }
 
 void cache_display::change(const std::optional<stat_t>& before, const stat_t& now) noexcept {
-  // The cache had every change up to as_of. An unknown change with an older zxid means that the servers lost history.
+  // The cache already had every change up to the zxid `as_of`. If it now finds a new change whose zxid is not higher, the
+  // servers have lost data and are reusing zxids, so `as_of` starts again at 0.
   const bool other_node = !before || before->czxid != now.czxid;
   const bool known = !other_node && before->mzxid == now.mzxid;
   const auto changed = other_node ? now.czxid : now.mzxid;

@@ -14,8 +14,9 @@ namespace zkr::recipes {
 
 /// Tells how far a cache has caught up while events keep arriving. PROTOCOL.md has the argument.
 ///
-/// Each request belongs to a numbered *wave*. A request that follows from a reply stays in the wave of that reply. The
-/// current wave takes no more events after its first reply, so it ends however steadily others write.
+/// Requests are grouped into numbered *waves*. A request that a reply causes joins the wave of that reply. A request that a
+/// watch event causes joins the current wave until that wave has its first reply, and the next wave afterwards. So every
+/// wave ends, even if other clients never stop writing.
 class read_waves {
  public:
   using number = std::uint64_t;
@@ -25,7 +26,7 @@ class read_waves {
     std::int64_t zxid = 0;
   };
 
-  /// Returns the wave that an event joins now.
+  /// Returns the number of the wave (group of requests) to which the reads for a new watch event belong.
   [[nodiscard]] number open() const noexcept { return is_closed_ ? number_ + 1 : number_; }
   [[nodiscard]] bool is_idle() const noexcept { return current_.requests == 0 && next_.requests == 0; }
 
@@ -38,7 +39,7 @@ class read_waves {
     previous_.reset();
     mark_.reset();
   }
-  /// Counts a new request in wave `to`. `seen` is the highest zxid that any reply has shown.
+  /// Counts a new request in the wave (group of requests) `to`. `seen` is the highest zxid that any reply has shown.
   void add(number to, std::int64_t seen) noexcept {
     if (to > number_ && !mark_) mark_ = seen;
     ++of(to).requests;
@@ -47,8 +48,9 @@ class read_waves {
     is_closed_ = true;
     --of(in).requests;
   }
-  /// Records that wave `in` has retried a request. The retry may be answered after the requests of the next wave, which then
-  /// has to read the znodes that the retry discovers.
+  /// Records that a request of wave (group of requests) `in` was retried. The retry may be answered after requests of the
+  /// next wave, and then skips the znodes that the next wave is still reading. So wave `in` counts as complete only when the
+  /// next wave is complete too.
   void retried(number in) noexcept { of(in).has_retries = true; }
 
   /// If all requests of the current wave have their replies, starts the next wave and returns how far the cache has caught up.

@@ -169,7 +169,7 @@ void cache_hub::on_emit(const emit_action& what) {
   if (!ended_) ended_ = what.problem;
 }
 
-/// Called if the driver rejects a resumed session.
+/// Called if the driver cannot start the machine, because the session was resumed from a ticket without adopt_session().
 void cache_hub::on_wait_ended(const error& why) {
   const std::scoped_lock lock(mutex_);
   ended_ = why;

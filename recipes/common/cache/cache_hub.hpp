@@ -50,8 +50,10 @@ class cache_hub final : public driver::listener, public std::enable_shared_from_
  private:
   enum class waits_for {
     fresh,
-    settled,   ///< The wait ends when a wave of reads is complete. Used only on the client's inner strand.
-    compared,  ///< Becomes `settled` when the machine begins to compare the tree. Also only on the inner strand.
+    settled,  ///< Waits for a wave (group of requests) to complete. Used only on the client's inner strand.
+    /// A call of refresh() waits for the machine to begin comparing the tree with the server, and then changes to `settled`.
+    /// Used only on the client's inner strand.
+    compared,
   };
   struct waiting {
     waits_for what;
@@ -76,7 +78,7 @@ class cache_hub final : public driver::listener, public std::enable_shared_from_
   std::weak_ptr<driver> driver_;
   bool started_ = false;
   bool stopped_ = false;
-  std::int64_t confirmed_ = -1;  ///< The zxid of cache_view::reached, while the snapshot is fresh.
+  std::int64_t confirmed_ = -1;  ///< The zxid up to which the cache has caught up, or -1 unless it is fresh.
   std::optional<error> ended_;
   std::vector<waiting> waiting_;
 

@@ -19,8 +19,9 @@ bool remove_fired_watch(std::unordered_map<std::string, tag>& watches, const wat
   return true;
 }
 
-/// Calls `visit` for every name, in steps of the golden ratio. Any run of visits is then spread evenly over the list, so each
-/// batch of reads resembles the earlier ones, even if the large znodes have neighbouring names.
+/// Calls `visit` once for every name, in scattered order (the stride is the golden ratio of the list's length). The size of
+/// a batch of reads is estimated from earlier batches. Scattering keeps that estimate good even if the large znodes have
+/// neighbouring names.
 template <typename Visitor>
 void visit_scattered(const std::vector<std::string>& names, Visitor visit) {
   if (names.empty()) return;
@@ -79,7 +80,8 @@ void cache_machine::on_message(const std::any& what, context&, actions& out) {
 void cache_machine::proceed(actions& out) {
   if (stage_ == stage::ended) return;
   keep_member_watch();
-  // One comparison runs at a time, so callers that give up and ask again cannot fill the queue.
+  // Only one comparison with the server runs at a time. Otherwise calls of refresh() that time out and retry could fill the
+  // request queue.
   const bool compares = wants_comparison_ && stage_ == stage::following && connected_ && comparisons_ == 0;
   if (compares) {
     wants_comparison_ = false;
@@ -181,8 +183,8 @@ bool cache_machine::needs_member_watch() const {
          (known_.size() <= most_listed_members + 1 || !refused_.empty());
 }
 
-/// Sets the group's child watch if it is needed but missing, as after the group's creation. The cache counts as caught up
-/// only afterwards.
+/// Queues a listing that sets the group's child watch, if that watch is needed but missing, as after the group's znode was
+/// created. The cache does not count as caught up until that listing has its reply.
 void cache_machine::keep_member_watch() {
   if (stage_ != stage::following || !connected_ || root_lists_ != 0 || !needs_member_watch()) return;
   const auto& root = settings_.path;
@@ -206,7 +208,8 @@ void cache_machine::want(kind what, std::string path, reach how) {
     if (!is_new && queued->second <= cause_) return;
   }
   if (what == kind::list && is_root(path)) ++root_lists_;
-  // With a recursive watch, each new znode has its own event, so an ordinary listing adds no znodes.
+  // Decide whether the reply may reveal a znode that the cache does not know. With a recursive watch, an event announces
+  // each new znode, so only the listings of a full comparison can reveal one.
   const bool may_add = what == kind::list ? watch_by_ != cache_watch::whole_tree || how == reach::everything
                                           : what == kind::read && known_.find(path) == nullptr;
   enqueue({.what = what, .path = std::move(path), .how = how, .may_add = may_add});
@@ -220,14 +223,14 @@ void cache_machine::enqueue(query next) {
   wanted_.push_back(std::move(next));
 }
 
-/// Queues a read that confirms a deletion. It follows the reads of new znodes, so that the cache never shows a deletion
-/// before the creation of the znode's replacement.
+/// Queues a read that confirms a deletion, behind the pending reads of new znodes. If a client creates one znode and then
+/// deletes another, no snapshot then lacks both.
 void cache_machine::confirm_deletion(std::string path, int earlier) {
   enqueue({.path = std::move(path), .confirmations = earlier + 1});
 }
 
-/// Queues a request again, because the watch that it relied on has fired meanwhile. The retry sets a watch itself. Otherwise
-/// the retries could go on forever.
+/// Queues a request again, and makes it set a watch. The first attempt may have relied on an earlier watch, which has fired
+/// meanwhile. If the retry relied on such a watch too, it could be repeated forever.
 void cache_machine::retry(const query& asked) {
   waves_.retried(cause_);
   const auto queued = wanted_.size();
@@ -235,8 +238,9 @@ void cache_machine::retry(const query& asked) {
   if (wanted_.size() != queued) wanted_.back().watch = true;
 }
 
-/// Interleaves the last `siblings` reads of the queue with reads from other directories. The driver sends only about four
-/// times as many reads of siblings as it knows sizes for, and then waits for the replies. The other reads fill those waits.
+/// Interleaves the last `siblings` reads of the queue, which are children of one znode, with the reads of other directories.
+/// The driver has to learn how large these children are. It sends 4 reads, waits for the replies, continues up to 16, and so
+/// on. The reads of other directories keep the connection busy during those waits.
 void cache_machine::take_turns(std::size_t siblings) {
   for (std::size_t sent = 4; sent < siblings; sent *= 4) {
     wanted_[wanted_.size() - siblings + sent - 1].postpones = static_cast<std::uint32_t>(siblings - sent);
@@ -253,7 +257,8 @@ std::size_t cache_machine::window() const {
   return std::max(requests, std::min(most_watched_bytes / expected, requests * std::min(requests, reads_per_request)));
 }
 
-/// Sends the queued requests. Reads that are sent together share one request, so this waits until there is room for many.
+/// Sends the queued requests. Reads that are sent together share one request to the server, so this function sends nothing
+/// until the limit on reads in flight leaves room for many.
 void cache_machine::pump(actions& out) {
   if (stage_ != stage::following) return;
   const auto most_reads = window();
@@ -278,7 +283,9 @@ void cache_machine::ask(query next, actions& out) {
   const bool needs_watch = watch_by_ == cache_watch::one_shots || (next.what == kind::list && needs_member_watch());
   next.watch = needs_watch && (next.watch || !watches_by(next.what).contains(next.path));
   switch (next.what) {
-    case kind::read:  // The size estimate samples each directory evenly, so a missing znode counts as a small one.
+    // `is_small` lets the driver count a missing znode as a small one when it sizes its batches. That is safe, because
+    // visit_scattered() spreads the reads over the whole directory.
+    case kind::read:
       out.emplace_back(request{which, read_node{.path = next.path, .watch = next.watch, .is_small = true}});
       break;
     case kind::list: out.emplace_back(request{which, list_children{next.path, next.watch}}); break;
@@ -296,7 +303,8 @@ void cache_machine::on_reply(const reply& answer, actions& out) {
   const auto& asked = found.mapped();
   display_.replied();
   waves_.answered(cause_ = asked.wave);
-  // The driver sends the reads of a rejected batch again, so they arrive after later ones.
+  // A reply that arrives out of order counts as a retry. It means that the server has rejected a batch of reads, and the
+  // driver has sent them again one by one.
   if (asked.what == kind::read && answer.tag < latest_read_) waves_.retried(cause_);
   if (asked.what == kind::read) latest_read_ = std::max(latest_read_, answer.tag);
   if (asked.ends_batch) --batches_;
@@ -347,8 +355,8 @@ void cache_machine::on_failure(const query& asked, const error& why, actions& ou
       return display_.suspend();
     case trouble::refused: {
       if (why.code() == errc::no_auth) return on_refused(asked, why, out);
-      // Only `no_auth` leaves a single znode out. Other errors stop the cache. The path is added, because a batch's error
-      // has none.
+      // Any error other than `no_auth` stops the whole cache until the next reload. Add the znode's path, because the error
+      // of a batched read has no path.
       error problem(why.code(), settings_.recipe, asked.path, why.detail());
       if (reload_wait_ == 0 && watch_by_ != cache_watch::nothing)
         out.emplace_back(emit_action{.what = emit_report, .problem = problem});
@@ -399,7 +407,7 @@ void cache_machine::on_listed(const query& asked, const child_list& now, actions
   });
   if (names.size() >= settings_.max_nodes) return stop_too_large(out);
   std::sort(names.begin(), names.end());
-  if (settings_.members) {  // No other event reports that an unreadable member has left.
+  if (settings_.members) {  // Only a listing shows that an unreadable member has left.
     std::erase_if(refused_, [&](const auto& one) {
       return !std::binary_search(names.begin(), names.end(), node_name(one.first));
     });
@@ -442,7 +450,8 @@ void cache_machine::on_exists(const query& asked, const stat_t& now) {
   if (differs) want(kind::read, asked.path, reach::children);
 }
 
-/// An ACL denies the read. The znode is left out with its descendants, and is requested again in the next round.
+/// Handles a read that an ACL denies. The cache leaves out the znode and its descendants, but keeps a group's member without
+/// its data. The next periodic check tries the read again.
 void cache_machine::on_refused(const query& asked, const error& why, actions& out) {
   const bool caller_is_told = watch_by_ == cache_watch::nothing && (settings_.members || is_root(asked.path));
   const bool is_new = refused_.emplace(asked.path, why).second;
@@ -455,9 +464,10 @@ void cache_machine::on_refused(const query& asked, const error& why, actions& ou
   if (!is_root(asked.path)) take(asked.path, {});
 }
 
-/// Handles a read that has found no znode. The deletion is applied only after the pending reads of new znodes, which may
-/// replace it. Reads from later waves delay it only for the round trips that one addition needs, so steady creations cannot
-/// hold it up. With one-shot watches, an addition needs a listing and a read.
+/// Handles a read that has found no znode. The deletion is postponed while new znodes are being read, so that no snapshot
+/// lacks both the deleted znode and its replacement. Reads from later waves (groups of requests) postpone it only for the
+/// round trips that loading one new znode takes. Otherwise a steady stream of new znodes could hide the deletion forever.
+/// With one-shot watches, loading a new znode takes both a listing and a read.
 void cache_machine::on_missing(const query& asked) {
   const int most_for_later_waves = watch_by_ == cache_watch::one_shots ? 3 : 1;
   const bool may_be_replaced =
@@ -487,7 +497,8 @@ void cache_machine::on_watch(const watch_fired& fired) {
   switch (fired.type) {
     case watch_event_type::children_changed: return want(kind::list, fired.path, reach::children);
     case watch_event_type::removed:
-      // ClickHouse Keeper names the root of a recursive watch instead of the deleted znode, so the root needs the read too.
+      // If a recursive watch reports that the root was deleted, confirm that with a read. ClickHouse Keeper puts the root's
+      // path into the event even if only a descendant was deleted.
       if (known_.find(fired.path) == nullptr || (is_root(fired.path) && !of_tree)) {
         on_gone(fired.path);
       } else if (of_node) {  // After a child watch's event, wait for the event of the znode's data watch.
@@ -515,7 +526,8 @@ void cache_machine::on_round(actions& out) {
   if (!watch_stands_ && watch_ == 0) return follow(out);
   const bool busy = skipped_round_ = !wanted_.empty() && !skipped_round_;
   for (const auto& [path, why] : refused_) {
-    // With a recursive watch, the exists requests below cover the unreadable members.
+    // With a recursive watch, skip a group's unreadable members. They are cached, so the periodic sample of cached znodes
+    // below includes them.
     const bool covered = watch_by_ == cache_watch::whole_tree && known_.find(path) != nullptr;
     if (is_root(path) || !covered) compare(path);
   }
@@ -571,7 +583,8 @@ void cache_machine::show(actions& out) {
   out.emplace_back(finish{});
 }
 
-/// Stops a cache that exceeds `max_nodes`. It drops the tree, whose deleted znodes would count against the next attempt.
+/// Stops a cache that exceeds `max_nodes`, and forgets its znodes. Otherwise znodes that are deleted in the meantime would
+/// still count toward the limit at the next reload.
 void cache_machine::stop_too_large(actions& out) {
   forget(settings_.path);
   stop_until_reload(error(errc::too_large, settings_.recipe, settings_.path,

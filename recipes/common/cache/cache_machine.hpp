@@ -42,7 +42,8 @@ struct cache_settings {
 class cache_machine final : public machine {
  public:
   static constexpr int emit_changed = cache_display::emit_changed;
-  /// Emitted when the comparison for a `compare_all` has begun. Its requests belong to cache_view::open_wave or an earlier wave.
+  /// Emitted when the machine has begun the comparison that a `compare_all` asked for. The comparison is complete when the
+  /// wave (group of requests) that cache_view::open_wave names at this moment is complete.
   static constexpr int emit_comparing = 2;
   /// The message that asks the machine to compare every znode with the server.
   struct compare_all {};
@@ -50,9 +51,10 @@ class cache_machine final : public machine {
   /// The interval at which unreadable znodes are retried and, with a recursive watch, a sample of the others is
   /// checked. No event reports an ACL change, or a change to a znode while it was unreadable.
   static constexpr duration round = std::chrono::seconds(10);
-  static constexpr std::size_t most_looks = 32;   ///< The largest sample of znodes that one round checks.
-  static constexpr std::size_t least_rounds = 8;  ///< Checking all znodes takes about this many rounds, or more.
-  /// A tree that was too large, or whose read has failed, is loaded again after one round. The wait doubles with each attempt, up to so many rounds.
+  static constexpr std::size_t most_looks = 32;   ///< The most znodes that one periodic check samples.
+  static constexpr std::size_t least_rounds = 8;  ///< Sampling all znodes takes about this many checks, or more.
+  /// The longest wait before a reload, in periodic checks (`round`). A tree that was too large, or whose read has failed, is
+  /// first reloaded after one check. The wait doubles with each attempt.
   static constexpr std::size_t most_rounds_to_reload = 8;
   /// The size up to which a group always has a child watch; see needs_member_watch().
   static constexpr std::size_t most_listed_members = 256;
@@ -162,9 +164,11 @@ class cache_machine final : public machine {
   std::size_t comparisons_ = 0;   ///< The number of requests with reach::everything that are queued or in flight.
   std::map<read_waves::number, std::size_t> additions_;  ///< The number of unanswered `may_add` requests, by wave.
   bool wants_comparison_ = false;
-  bool doubts_watches_ = false;  ///< A `compare_all` has run since the client last restored its watches.
+  /// Whether a `compare_all` has run since the last reconnect or reload. If so, a comparison that finds an unreported change
+  /// concludes that the znode's watch is lost.
+  bool doubts_watches_ = false;
   bool skipped_round_ = false;
-  std::size_t reload_wait_ = 0;  ///< The length of the latest wait before a reload, in rounds.
+  std::size_t reload_wait_ = 0;  ///< The length of the latest wait before a reload, in periodic checks.
   std::size_t rounds_to_reload_ = 0;
   std::unordered_map<tag, query> asked_;
   size_estimate sizes_;

@@ -40,8 +40,9 @@ class known_tree {
 
   tree_snapshot tree_;
   std::size_t size_ = 0;
-  /// The znodes whose children may include placeholders without a `node`. Reads arrive in any order, and filling a placeholder does
-  /// not move its siblings. share() removes the placeholders.
+  /// The paths of the znodes whose lists of children may contain placeholders, which are entries without a `node`. A
+  /// placeholder reserves the position of a child that has not been read yet, so that storing the child does not shift its
+  /// siblings. share() removes the placeholders.
   std::vector<std::string> with_placeholders_;
   /// The nodes that no snapshot shares. Unset until the first snapshot is taken.
   std::optional<std::unordered_set<const cached_node*>> own_;

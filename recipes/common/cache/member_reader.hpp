@@ -51,7 +51,8 @@ class member_reader {
 
  private:
   struct known {
-    member from;  ///< Includes the data, because servers that have lost their data reuse zxids.
+    /// The member that was parsed. Its data is compared too, because servers that have lost their data reuse zxids.
+    member from;
     std::optional<Record> record;
   };
   struct parsed_nodes {

@@ -11,7 +11,7 @@ namespace zkr::recipes {
 
 /// Returns the settings for a cache of a directory's children.
 [[nodiscard]] cache_settings members_in(std::string directory, cache_watch watch);
-/// What the children of a directory stand for, which decides which of them a member_list includes.
+/// What the children of a directory represent. This decides which children a member_list includes.
 enum class children_are : std::uint8_t {
   members,  ///< Running processes, whose data may be hidden. Persistent children are left out.
   records   ///< Data, which may be persistent. Unreadable children are left out.
@@ -29,7 +29,7 @@ void read_members(const operations& client, const std::string& directory, childr
 [[nodiscard]] result<member_list> read_members(const operations& client, const std::string& directory, children_are are,
                                                call_options wait);
 
-/// Reports the list's problem as a background error. Calls use it if their result has no field for that problem.
+/// Reports the list's problem to the client's observer. An operation uses this if its result has no field for the problem.
 void report_unreadable(const operations& client, const member_list& all);
 /// Fails if no member can be read, and otherwise calls report_unreadable(). Calls that omit unreadable members use it.
 [[nodiscard]] result<void> check_readable(const operations& client, const member_list& all);

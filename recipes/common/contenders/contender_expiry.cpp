@@ -53,8 +53,9 @@ void contender_machine::read_reservation(const idle_reservation& one) {
 void contender_machine::judge_reservation(idle_reservation one, const node& found) {
   const auto& stat = found.stat;
   const auto used = std::max(stat.mzxid, stat.pzxid);
-  // If pzxid is newer, the reservation's last user was killed at an unknown time. We then write to the reservation, so that
-  // its mtime starts the idle time. A try-lock does not stay long enough to measure that time itself.
+  // A holder that finishes normally writes to the reservation as it deletes its child znode. So if pzxid is newer than
+  // mzxid, the last holder's session has ended instead, at an unknown time. We then write to the reservation, so that its
+  // mtime marks the start of the idle time. A timer would not do, because a try-lock leaves the queue immediately.
   bool needs_touch = stat.pzxid > stat.mzxid;
   if (std::exchange(one.used, used) != used) {
     const std::chrono::milliseconds before_us(used < one.joined ? own_->ctime - stat.mtime : 0);

@@ -8,7 +8,8 @@
 
 namespace zkr::recipes {
 
-/// A contender whose name has a known pattern that is not among the recipe's patterns. Its client may not wait for ours.
+/// A contender of another kind of lock or election. Its name has a pattern that this library knows, but that this recipe
+/// does not use. Its owner may not wait for our contenders.
 struct foreign_contender : contender {
   std::string_view pattern;
 };

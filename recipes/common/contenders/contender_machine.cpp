@@ -77,14 +77,15 @@ void contender_machine::on_created(settled<created> made) {
   go_on(contender_state::listing);  // begin() has sent the listing.
 }
 
-/// Whether this client's contenders share their listings of the queue. Sharing can cost a round trip, so it pays only if
-/// this client alone has enough contenders for a long queue.
+/// Whether this client's contenders share their listings of the queue. Sharing can cost an extra round trip, so it is used
+/// only if this client has so many contenders that the queue is certain to be long.
 bool contender_machine::shares_listings() const noexcept {
   return local_ != nullptr && local_->count > settings_.marks_from.value_or(long_queue);
 }
 
-/// Finds our position without a listing if this client has the three sequence numbers before ours. The server assigns
-/// numbers without gaps, so those are the contenders ahead of us. The watch will show if they have left.
+/// Finds our position without a listing if other contenders of this client have the three sequence numbers before ours. The
+/// server assigns numbers without gaps, so no other contender can be between them and us. If they have already left, we find
+/// that out when we set the watch.
 void contender_machine::find_position_locally() {
   ZKRECIPES_EXPECT(own_ && local_ != nullptr);
   const auto name = node_name(own_->path);
@@ -138,8 +139,8 @@ void contender_machine::request_listing(listing_for use, const shared_listing* o
       (this->*deliver)(shared->reply.emplace(sorted(children)));
     });
   }
-  // We wait for the shared listing by sending a small request after it. Replies and watch events arrive in order, so the
-  // listing reflects all that we have seen so far, and it arrives before the reply to this request.
+  // Another contender's listing is in flight. We wait for it by sending a small request, whose reply must arrive after that
+  // listing. The listing is recent enough for us, because replies and watch events arrive in the server's order.
   send(check_exists{own_->path}, [this, use, deliver, shared, seen = local_->interruptions](settled<reply_value> own) {
     if (own.is(errc::no_node) && use == listing_for::position) return rejoin();
     // The listing is of no use if its sender has stopped waiting for it, or if the client has reconnected since.
@@ -179,8 +180,8 @@ void contender_machine::on_listed(const result<contender_listing>& all) {
   find_position(queue);
 }
 
-/// Reports the children that are not contenders of this recipe, if their sequence numbers are below ours. That condition
-/// also leaves out most names that merely end in digits, such as a timestamp.
+/// Reports the children that are not contenders of this recipe, but have a lower sequence number than ours. Comparing the
+/// numbers also filters out most names that end in other digits, such as a timestamp.
 void contender_machine::note_other_children(const contender_listing& all) {
   const auto own = parse_sequence(node_name(own_->path), settings_.patterns.front());
   if (!own) return;
@@ -293,8 +294,9 @@ void contender_machine::on_reconnected() {
   });
 }
 
-/// Gives up the turn if an earlier contender blocks us again after a reconnect. It compares only sequence numbers, because a
-/// downgrade changes our znode's name. The lease renewals notice if our own znode is missing.
+/// Handles the listing after a reconnect, and gives up the lock or leadership if an earlier contender blocks us again. It
+/// does not look for our own name, because a downgrade changes that name but keeps the sequence number. If our own znode is
+/// missing, the lease renewals notice that.
 void contender_machine::on_rechecked(const result<contender_listing>& all) {
   if (!all || !own_ || !has_turn()) return;
   const auto own = sort_contenders({std::string(node_name(own_->path))}, settings_.patterns).ordered;

@@ -37,8 +37,8 @@ namespace zkr::recipes {
 /// Whether a blocked contender waits for its turn, or gives up as a try-lock does.
 enum class wait_mode : std::uint8_t { wait, try_once };
 
-/// The usual contender_settings::marks_from. Listing a shorter queue costs no more than using the parent's data to announce
-/// a release.
+/// The usual contender_settings::marks_from. In a longer queue, a holder that releases writes its name into the parent's
+/// data, which saves the waiters a listing. In a shorter queue, the listing is just as cheap.
 inline constexpr std::uint8_t long_queue = 32;
 
 /// Describes a queue, and the contender that joins it.
@@ -61,8 +61,8 @@ struct contender_settings {
   bool is_election = false;
   /// Whether other contenders may delete this one's znode while it waits. It then watches that znode from the start.
   bool may_be_overtaken = false;
-  /// Whether the contender watches the znode directly before its own, and lists the queue when that znode is deleted. A
-  /// candidate needs this while it waits for a chance to overtake.
+  /// If true, the contender watches the znode directly before its own, and lists the queue when that znode is deleted. A
+  /// candidate sets this if that deletion may allow it to overtake other candidates.
   bool list_when_woken = false;
   /// In a queue of more than this many contenders, a holder writes its name into the parent's data when it releases (a
   /// release mark, see contender_waiting.cpp). If unset, this contender neither reads nor writes such marks.
@@ -88,7 +88,7 @@ inline constexpr std::string_view creating = "creating";          ///< The creat
 inline constexpr std::string_view listing = "listing";            ///< A listing will show our position.
 inline constexpr std::string_view arming = "arming";              ///< A read is setting the watch.
 inline constexpr std::string_view waiting = "waiting";            ///< The watch is set.
-inline constexpr std::string_view reading_mark = "reading_mark";  ///< A release mark may show our position.
+inline constexpr std::string_view reading_mark = "reading_mark";  ///< We are reading which holder released last.
 inline constexpr std::string_view granting = "granting";          ///< ask_for_grant() waits for the lease.
 inline constexpr std::string_view paused = "paused";              ///< We are first, but a pause holds us back.
 inline constexpr std::string_view expiring = "expiring";  ///< A blocked try-lock checks whether a reservation is idle.
@@ -257,10 +257,12 @@ class contender_machine : public settled_machine {
   bool predecessor_is_first_ = false;  // No contender of any kind is before our predecessor.
   bool has_read_ahead_ = false;        // move_up() has sent a read that sets a watch on the predecessor.
   own_watch own_watch_ = own_watch::none;
-  bool use_exists_ = false;                  // A read has failed with `no_auth`, so we set watches with `exists`.
-  bool uses_marks_ = false;                  // The queue was long enough for release marks when we last saw it.
-  bool skips_first_listing_ = false;         // find_position_locally() follows the create instead of a listing.
-  std::int32_t mark_version_ = any_version;  // The parent's version at which our release writes its data, if any.
+  bool use_exists_ = false;           // A read has failed with `no_auth`, so we set watches with `exists`.
+  bool uses_marks_ = false;           // The queue was long enough for release marks when we last saw it.
+  bool skips_first_listing_ = false;  // find_position_locally() follows the create instead of a listing.
+  // Our release writes our name into the parent's data if the parent has this version. With `any_version`, it writes
+  // nothing.
+  std::int32_t mark_version_ = any_version;
 };
 
 }  // namespace zkr::recipes

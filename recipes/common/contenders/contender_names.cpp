@@ -68,7 +68,8 @@ std::optional<std::string> stranger_pattern(std::string_view path) {
       !parse_sequence(name.substr(name.size() - zkr::detail::sequence_width), ""))
     return std::nullopt;
   name.remove_suffix(zkr::detail::sequence_width);
-  // Digits belong to a UUID, a session or a host, which differs among the contenders.
+  // Drop everything up to the last digit, and the hex letters after it. That part is a UUID, a session ID or a host, so it
+  // differs from one contender to the next.
   if (const auto digit = name.find_last_of("0123456789"); digit != std::string_view::npos)
     name.remove_prefix(std::min(name.find_first_not_of("abcdef", digit + 1), name.size()));
   if (name.size() > 1 && name.front() == '-') name.remove_prefix(1);  // The pattern would look like an option.
@@ -96,8 +97,8 @@ bool is_handoff_request(std::string_view name) {
 
 namespace {
 
-/// Whether a reservation has been idle for its limit. If its last user was killed, no timestamp shows when the idle time
-/// began. This function then returns false, and only a waiter can measure that time.
+/// Whether a reservation has been idle for its limit. If the last process that used the reservation was killed, no timestamp
+/// shows when the idle time began. The result is then false, because only a waiting contender can measure that time.
 bool has_expired(const reservation_name& name, const stat_t& stat, const znode_facts& facts) {
   if (!name.idle_limit || stat.mzxid == 0 || stat.num_children != 0 || stat.pzxid > stat.mzxid) return false;
   return std::chrono::milliseconds(facts.now_ms() - stat.mtime) >= *name.idle_limit;
@@ -114,8 +115,10 @@ std::optional<znode_use> reservation_use(const use_query& asked, const reservati
                                      found->data.empty() ? "ID" : zkr::detail::shell_word(found->data))};
 }
 
-/// Returns the use of a sequential znode with an unknown name. Such a znode may be anything, such as a group's member, so it
-/// counts only if a lock uses its directory. A command that takes that lock handles only contenders with its own patterns.
+/// Decides whether to protect an ephemeral sequential znode whose name matches no known contender. Such a znode may be
+/// anything, such as a group's member, so it is protected only if its directory also has known contenders. The exception is
+/// a znode with the `own_lock_pattern` of those contenders, if the command deletes the whole lock. The command then takes
+/// the lock first, and waits for that znode like any other contender.
 std::optional<znode_use> stranger_use(const use_query& asked) {
   using namespace contender_names;
   const std::string lock(parent_path(asked.path));

@@ -20,20 +20,20 @@ namespace zkr::recipes::contender_names {
 [[nodiscard]] std::optional<std::int32_t> contender_number(std::string_view name);
 [[nodiscard]] bool has_pattern(std::string_view path, std::string_view pattern);
 [[nodiscard]] bool is_reader(std::string_view path);
-/// Whether the contender belongs to kazoo. Such a holder does not stop when its znode becomes unreadable, and such a waiter
-/// would never learn that an unreadable znode was deleted.
+/// Whether the contender's name has one of kazoo's patterns.
 [[nodiscard]] bool belongs_to_kazoo(std::string_view path);
 /// The `own_lock_pattern` of a contender, or an empty string.
 [[nodiscard]] std::string_view own_pattern_of(std::string_view path);
 /// Returns `patterns`, followed by each further `own_lock_pattern` that occurs in `names`.
 [[nodiscard]] std::vector<std::string> with_own_patterns(std::vector<std::string> patterns,
                                                          const std::vector<std::string>& names);
-/// For a sequential znode that is no known contender, returns the pattern that would match it and others of its kind. The pattern is
-/// empty if only a unique ID, or nothing, precedes the number.
+/// Takes a sequential znode that is not a known contender, and returns a name pattern that matches it and similar znodes.
+/// The pattern is empty if the name has only a unique ID, or nothing, before the sequence number.
 [[nodiscard]] std::optional<std::string> stranger_pattern(std::string_view path);
 /// Whether a contender is the child of a reservation.
 [[nodiscard]] bool is_step(std::string_view contender);
-/// The path of the lock, semaphore or election of a contender. The waiters of a semaphore count as a lock of their own.
+/// Returns the path of the lock, semaphore or election that a contender belongs to. A semaphore's waiters queue in a
+/// directory of their own, which counts as a separate lock.
 [[nodiscard]] std::string lock_of(std::string_view contender);
 /// Whether an ephemeral znode with this name belongs to the election beside it.
 [[nodiscard]] bool is_handoff_request(std::string_view name);

@@ -5,8 +5,9 @@
 #include "recipes/common/contenders/lock_patterns.hpp"
 #include "zkrecipes/path.hpp"
 
-// A semaphore has its contenders in directories of its own, so it shares no queue with a lock or an election on the same path.
-// Each of the two therefore looks for the other after it has created its own znode. The later one sees the earlier one, and fails.
+// Detects that one path is used both for a semaphore and for a lock or an election. A semaphore keeps its contenders in
+// subdirectories, so the two recipes would not wait for each other. Each contender therefore looks for contenders of the
+// other kind after it has created its own znode. The later contender sees the earlier one, and fails.
 namespace zkr::recipes {
 
 std::vector<contender> contender_machine::rivals_among(const std::vector<std::string>& names, rival_kind kind) {
@@ -20,12 +21,14 @@ void contender_machine::look_for_permits() {
   look_for_rivals({join_path(settings_.path, lease_directory), rival_kind::semaphore, [this] { list(); }});
 }
 
-/// Finds no conflict in a directory that this client may not list, because such a directory belongs to another user.
+/// Looks for contenders of the other kind in `search.directory`. If this client may not list the directory, the directory is
+/// taken to belong to another user, and is no conflict.
 void contender_machine::look_for_rivals(const rival_search& search) {
   ask(list_children{search.directory}, [this, search](settled<child_list> children) {
     if (!children && !children.is(errc::no_node) && !children.is(errc::no_auth)) return leave_with(children.error());
     auto suspects = children ? rivals_among(children->names, search.kind) : std::vector<contender>();
-    // An application may keep thousands of persistent znodes with such names. Live ones are among the newest.
+    // Check only the newest names. An application may keep thousands of persistent znodes that are named like contenders,
+    // and live contenders are among the newest.
     constexpr std::ptrdiff_t most_reads = 16;
     suspects.erase(suspects.begin(), suspects.end() - std::min(std::ssize(suspects), most_reads));
     judge_rivals(search, std::move(suspects));

@@ -69,9 +69,10 @@ void contender_machine::on_watch_fired(watch_event_type change) {
   on_watched_written();
 }
 
-/// Watches our own znode. The first waiter lists the queue only after a reconnect, so only this watch tells it that its
-/// znode was deleted. Events arrive in order, so it learns of the deletion before any later release. If both happen before
-/// the watch is set, a lock's contender gets the lock without a znode, and loses it at the first lease renewal.
+/// Watches our own znode. The first waiter takes its turn without listing the queue, so only this watch tells it that
+/// another client has deleted its znode. Events arrive in order, so the waiter learns of that deletion before any later
+/// release. If the deletion and the release both happen before the watch is set, a lock's contender gets the lock without a
+/// znode, and loses it at the first lease renewal.
 void contender_machine::watch_own_znode() {
   const bool is_needed = own_ && (settings_.may_be_overtaken || (is_waiting() && is_next_in_line()));
   own_watch_ = is_needed ? own_watch::asked : own_watch::none;
@@ -93,8 +94,8 @@ void contender_machine::watch_own_znode() {
   });
 }
 
-/// Called when the last blocking znode is gone. Without a listing, only the watch on our own znode shows that we have not
-/// been overtaken.
+/// Called when the last blocking znode is gone. Another candidate may have overtaken us by deleting our znode. Unless a
+/// watch on our znode rules that out, we list the queue before we take our turn.
 void contender_machine::take_turn_or_list() {
   const bool may_have_been_overtaken = settings_.may_be_overtaken && own_watch_ != own_watch::set;
   needs_listing_ || may_have_been_overtaken ? list() : on_turn();
@@ -108,8 +109,9 @@ void contender_machine::take_turn_or_list() {
 bool contender_machine::is_gone_for_good(std::string_view name, bool saw_removal) const {
   const auto is = [name](std::string_view pattern) { return parse_sequence(name, pattern).has_value(); };
   if (!is(writer_pattern)) return is(mutex_pattern) || is(latch_pattern) || is(reader_pattern);
-  // A reader is not blocked by the read znode that replaces a writer's. A writer for which announces_itself() holds writes
-  // to its znode before a downgrade, so a deletion without a write is a release.
+  // A writer that downgrades replaces its znode with a reader's, which does not block us if we are a reader. Some writers
+  // write to their znode before they downgrade (see announces_itself()). If such a writer's znode is deleted without a
+  // write, the writer has released the lock.
   const bool is_reader = std::count(settings_.non_blocking.begin(), settings_.non_blocking.end(), reader_pattern) != 0;
   return is_reader || (saw_removal && announces_itself(name));
 }
@@ -123,8 +125,9 @@ bool contender_machine::is_next_in_line(bool saw_removal) const {
 void contender_machine::move_up(bool saw_removal) {
   if (is_next_in_line(saw_removal)) return take_turn_or_list();
   if (!watches_second()) return list();
-  // We pass false instead of `saw_removal`, because a watch that was restored after a reconnect can hide a write before the
-  // deletion. Only the first waiter makes up for that, by listing the queue at a reconnect.
+  // We pass false instead of `saw_removal`, because the event does not prove that the watched writer has not downgraded. A
+  // watch that is restored after a reconnect reports only the deletion, and hides the write that announces a downgrade. Only
+  // the first waiter can trust the event, because it lists the queue at each reconnect.
   if (uses_marks_ && is_gone_for_good(watched(), false)) {
     read_mark();
   } else {
@@ -152,14 +155,16 @@ void contender_machine::read_mark() {
   ask_behind(read_node{settings_.path}, &contender_machine::on_mark);
 }
 
-/// Handles the parent's data, which may name the last holder that has released (a release mark). That holder's znode and all
-/// earlier ones are gone. So is the znode that we watched, two positions ahead of us.
+/// Handles the parent's data, which may name the last holder that has released the lock (a release mark). That holder's
+/// znode and all earlier ones are gone. We also know that the znode two positions ahead of us is gone, because we watched
+/// it.
 void contender_machine::on_mark(settled<node> parent) {
   const bool is_mark = parent && parent->data.starts_with(release_mark);
   const auto distance = is_mark ? ahead_.distance_to(std::string_view(parent->data).substr(release_mark.size())) : 0;
-  // `distance` is how many positions ahead of us the named holder was. We read the parent's version before our predecessor
-  // releases, so only every second holder can write at the version that it has read. We will write a mark if the holder two
-  // positions ahead wrote the last one, or if no known contender did. We never overwrite the application's own data.
+  // Decide whether our own release will write a mark (our name) into the parent's data. `distance` is how many positions
+  // ahead of us the last mark's holder was, or 0 if that is unknown. Our write must use the parent's version that we have
+  // just read, so it would fail if our predecessor wrote a mark in between. Holders therefore alternate: we write if
+  // `distance` is 2 or 0. We never overwrite the application's own data.
   const bool is_due = distance == 0 || distance == 2;
   mark_version_ = is_due && (is_mark || (parent && parent->data.empty())) ? parent->stat.version : any_version;
   if (distance == 0) return list();               // There is no mark, or it names no contender that we know.

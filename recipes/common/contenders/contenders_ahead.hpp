@@ -25,7 +25,7 @@ class contenders_ahead {
 
   [[nodiscard]] std::string_view predecessor() const { return text().substr(0, text().find('/')); }
   [[nodiscard]] bool has_second() const { return text().find('/') != std::string::npos; }
-  /// Returns the one before the predecessor, or the predecessor if there is no other.
+  /// Returns the name of the contender before the predecessor, or the predecessor's name if there is no such contender.
   [[nodiscard]] std::string_view second() const { return text().substr(text().find('/') + 1); }
   /// Returns 1 for the predecessor, 2 or 3 for the two before it, and 0 for any other name.
   [[nodiscard]] int distance_to(std::string_view name) const {

@@ -23,7 +23,7 @@ struct reservation_name {
   [[nodiscard]] std::string label() const;
 };
 
-/// A longer idle limit counts as none.
+/// An idle limit above this value is treated as no limit.
 inline constexpr std::chrono::seconds longest_idle_limit = std::chrono::hours(24 * 365 * 100);
 inline constexpr int pads_per_reservation = 2;
 

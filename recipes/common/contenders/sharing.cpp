@@ -23,7 +23,8 @@ void share_queue(contender_settings& queue, const std::vector<std::string>& extr
   queue.has_own_pattern = !own_pattern.empty() && own_pattern != patterns.front();
   if (queue.has_own_pattern) patterns.insert(patterns.begin(), own_pattern);
   patterns.insert(patterns.end(), extra_patterns.begin(), extra_patterns.end());
-  // Turn off release marks (see contender_waiting.cpp), because the holder that writes a mark may not know these patterns.
+  // Make the waiters list the queue, instead of trusting the name that a releasing holder writes into the parent's data.
+  // That holder may not know these patterns, so a contender with such a pattern may still be ahead of it.
   if (queue.has_own_pattern || !extra_patterns.empty()) queue.marks_from.reset();
 }
 

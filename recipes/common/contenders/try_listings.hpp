@@ -10,9 +10,9 @@ namespace zkr::recipes {
 
 /// Decides how often a blocked try-lock lists the contenders before it gives up.
 ///
-/// The znodes ahead may belong to try-locks that have given up, and whose deletions are in flight. If many clients poll, and
-/// each stays in the queue equally long, each finds such a znode in its last listing, and the lock stays free. So every
-/// try-lock lists twice, and a few list a third time. Those few stay longer than the rest, and get the lock if it is free.
+/// The znodes ahead may belong to other try-locks that have given up, and whose deletions are in flight. If many clients
+/// poll the lock and all stay in the queue equally long, each could see such a znode and give up, although the lock is free.
+/// So every try-lock lists twice, and a few list a third time. Those few outlast the rest, and get the lock if it is free.
 class try_listings {
  public:
   /// Notes a listing in which `blockers` znodes must go before it is our turn, and returns whether to list again.
@@ -27,7 +27,8 @@ class try_listings {
  private:
   static constexpr std::size_t most_blockers = std::numeric_limits<std::uint16_t>::max();
 
-  /// Returns true for one in `many` sequence numbers. The golden ratio keeps that rate even if only every n-th number occurs.
+  /// Returns true for one in `many` sequence numbers. Multiplying by the golden ratio hashes the number, so that the rate
+  /// also holds for a client that gets only every n-th number.
   [[nodiscard]] static bool is_one_in(std::uint32_t many, std::int32_t sequence) noexcept {
     constexpr std::uint32_t golden_ratio = 0x9E3779B9;
     return static_cast<std::uint32_t>(sequence) * golden_ratio <= std::numeric_limits<std::uint32_t>::max() / many;

@@ -26,7 +26,8 @@ struct registration_settings {
   create_mode mode = create_mode::ephemeral;
   acl_list acl = {};
   acl_list parent_acl = {};
-  /// A persistent znode that counts the registrations at `path`, and whose version their writes check. It may be empty.
+  /// The path of the generation znode, or empty if there is none. This persistent znode counts the registrations at `path`.
+  /// Their writes check its version.
   std::string generation_path = {};
   /// Frees the resources that the next registration needs. It is called on any thread, at least once, as soon as the
   /// application removes the registration or can see that it has ended. The znode may still exist.
@@ -63,19 +64,22 @@ class kept_node {
   /// Returns the value of the generation znode, or nothing if there is no such znode.
   [[nodiscard]] std::optional<std::int64_t> generation() const { return generation_; }
   [[nodiscard]] std::int32_t generation_version() const { return generation_version_; }
-  /// Whether a delayed create of this session has made `found` since the generation znode was read. It returns true only
-  /// once per znode, because a create that did not raise the generation cannot be told from a delayed one.
+  /// Whether the generation znode has to be read again, because `found` is a znode of this session that is newer than the
+  /// generation's last known write. A delayed create may have made `found`, and raised the generation. The result is true
+  /// only once per znode. Otherwise a znode that was created without raising the generation would cause endless reads.
   [[nodiscard]] bool has_outdated_generation(const stat_t& found, std::int64_t session);
 
-  /// Records that a change or a deletion at the current version may arrive late. A later znode with this path would
-  /// reach the same version, so this client's writes skip that version by writing twice in one transaction.
+  /// Records that our change or deletion has lost its reply, so the server may still apply it. The write expects the current
+  /// version, and could damage a later znode that has the same path and reaches that version. This client therefore never
+  /// leaves the znode at that version: it moves past the version by writing twice in one transaction.
   void note_lost_write(std::int64_t session) { claims_->note_lost_write(session, settings_.path, version_); }
   /// Whether a delayed write would be applied to the znode at this version.
   [[nodiscard]] bool is_exposed_at(std::int32_t version) const {
     return !generation_ && claims_->has_lost_write(settings_.path, version);
   }
-  /// Call it when the server has rejected the latest write. Returns true if that write skipped a version, and then the
-  /// next write is a plain one. Skipping needs the WRITE permission and more room in a quota.
+  /// Call it when the server has rejected the latest write. Returns true if that write included extra writes to skip a
+  /// version, which need the WRITE permission and more room in a quota. The caller should then retry, and the retry has no
+  /// extra writes.
   [[nodiscard]] bool falls_back() { return stays_plain_ = steps_; }
 
   /// @param replaced The version of an existing znode to delete first. This requires a generation znode.
@@ -93,7 +97,9 @@ class kept_node {
   const std::shared_ptr<claim_register> claims_;
   std::optional<std::int64_t> czxid_;
   std::int64_t session_ = 0;  // the znode's owner
-  bool has_claim_ = false;    // Our znode is in `claims_`. A persistent one is shared, so only while it is deleted.
+  // Whether our znode is recorded in `claims_`. Registrations may share a persistent znode, so such a znode is recorded only
+  // while we are deleting it.
+  bool has_claim_ = false;
   bool steps_ = false, stays_plain_ = false;  // The last write skipped a version; the next must not.
   std::int32_t version_ = 0;
   std::optional<std::int64_t> generation_;

@@ -15,7 +15,8 @@
 namespace zkr::recipes {
 namespace {
 
-/// Data must fit into the largest request that can recreate the znode, or the znode would stay absent in the next session.
+/// Returns an error if data of this size does not fit into the largest request that may be needed to recreate the znode. The
+/// registration could not recreate a znode with such data in the next session.
 std::optional<error> why_too_large(const operations& client, const registration_settings& settings, std::size_t bytes) {
   constexpr std::size_t header_bytes = 64;
   transaction creation;
@@ -97,8 +98,8 @@ subscription registration_keeper::observe(unique_function<void(const registratio
     return {};
   }
   std::unique_lock lock(mutex_);
-  // An ended registration sends no more reports, so it needs no lock. The lock must be free, because the first report runs
-  // inside this call if the client is gone.
+  // Hold the mutex while subscribing, so that no status report overlaps with the first one. An ended registration sends no
+  // more reports, and must unlock: if its client is gone, the handler runs inside subscribe(), and could deadlock.
   if (status_.load()->presence == presence::ended) lock.unlock();
   return status_.subscribe(client_, std::move(handler));
 }
@@ -135,7 +136,7 @@ void registration_keeper::on_emit(const emit_action& what) {
 }
 
 void registration_keeper::on_wait_ended(const error& why) {
-  // The driver reports this before the machine has started, if it rejects a resumed session.
+  // The driver calls this before the machine has started if the session was resumed from a ticket without adopt_session().
   handler<void> ready;
   {
     const std::scoped_lock lock(mutex_);
@@ -221,7 +222,8 @@ void start_registration(const operations& client, registration_settings settings
     auto why = outcome ? error(errc::closed, recipe, path) : outcome.error();
     const bool of_the_wait = why.path().empty();
     if (of_the_wait) why = error(why.code(), recipe, path, why.detail());
-    // The call may have overwritten a znode that existed before, and a closed client cannot delete a new one.
+    // For a persistent znode, the outcome is unknown after a timeout, a cancellation or a close. The call may have
+    // overwritten an existing znode, or created a znode that the closed client can no longer delete.
     if (is_persistent && (of_the_wait || why.code() == errc::closed)) why.set_sent(zkr::outcome::unknown);
     done(std::move(why));
   };

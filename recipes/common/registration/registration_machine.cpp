@@ -46,7 +46,9 @@ void registration_machine::on_cancel() {
 /// could hit another owner's znode with the same name and version.
 void registration_machine::on_suspended() {
   unconfirmed_ = true;
-  if (sent_) node_.note_lost_write(session_id());  // The machine may leave its state before that reply is due.
+  // Record the data change in flight as lost now. The machine may change its state first, and then never see the reply's
+  // loss.
+  if (sent_) node_.note_lost_write(session_id());
   if (node_.czxid() && was_present_ && !is_over()) act(emit_action{.what = emit_suspended});
 }
 
@@ -112,8 +114,9 @@ void registration_machine::settle() {
   read_behind();
 }
 
-/// Sends a write to our znode. If there is a generation znode, the write checks its version, so that a delayed copy fails.
-/// Kafka does not raise that version, so a delayed copy could still hit a Kafka broker's znode.
+/// Sends a write to our znode. If there is a generation znode, the write checks its version. That version is raised after a
+/// lost reply and by each new registration, which makes a delayed copy of the write fail. Kafka's own brokers do not raise
+/// it, so a delayed copy could still change a Kafka broker's znode.
 void registration_machine::write_znode(operation what, on_answer<operation> then) {
   auto rule =
       node_.generation()
@@ -262,8 +265,8 @@ void registration_machine::restart_wait() {
   wait_.is_over = false;
   const auto look_again = [this] {
     wait_.is_over = true;
-    // Send a write barrier before the read. A ZooKeeper follower still answers reads while the leader, which expires
-    // sessions, is stalled.
+    // Send a write barrier before the read, to prove that the ZooKeeper leader is working. A stalled leader expires no
+    // sessions, while its followers still answer reads, so a dead owner would look alive.
     if (stage_ == stage::waiting) settle();
   };
   wait_.timer = after(wait_.limit, look_again, lasting::session);

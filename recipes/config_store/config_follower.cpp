@@ -110,7 +110,8 @@ void config_follower::take_index(const node& index) {
   }
   const config_version named{.czxid = index.stat.czxid, .entry = all ? all->entries.front() : config_entry()};
   if (all && wanted_ && wanted_->same_as(named.czxid, named.entry)) return doubted_.reset();
-  // The cache never returns to an older index, but it can lag behind a generation that this store has published.
+  // If the index is older than a generation that this object has published itself, the cache may only be lagging behind that
+  // write. Ask the server before going back to the older generation.
   if (all && is_own_ && named.before(shown_.czxid, shown_.entry)) return confirm(named);
   take(named);
   if (!all) refuse(named, error(errc::data_inconsistency, {}, {}, not_a_config_store));
@@ -123,7 +124,8 @@ void config_follower::take(const config_version& named) {
   is_own_ = false;
 }
 
-/// Reads the index again after a write barrier. If it is still older than `shown_`, the store's history has restarted.
+/// Reads the index again after a write barrier, which rules out a lagging server. If the index is still older than the
+/// generation that we show, the store has really gone back, as after a restore, and we accept the `older` generation.
 void config_follower::confirm(const config_version& older) {
   doubted_ = older;
   if (std::exchange(confirming_, true)) return;
@@ -184,7 +186,8 @@ void config_follower::on_loaded(const config_version& which, result<config_conte
   } else if (content && (still_wanted || load_is_current_) &&
              !(from_servers_ && shown_.same_as(which.czxid, which.entry))) {
     if (still_wanted) refused_.reset();
-    // Show even a generation that is no longer the newest. Under steady publications, each has a successor once it is loaded.
+    // Show the generation even if it is no longer the newest. Otherwise, if publications arrive faster than they can be
+    // loaded, none would ever be shown.
     const auto good = check(*content);
     caught_up_ = caught_up_ || (good && load_is_current_);
     if (good) {

@@ -97,7 +97,7 @@ class config_follower : public std::enable_shared_from_this<config_follower> {
   bool loading_ = false;
   bool load_is_current_ = false;  // since the load began, the cache has been fresh and nothing else was shown
   int missed_loads_ = 0;          // consecutive failed loads, usually of a generation that had left the history
-  bool is_ahead_ = false;         // the cache has shown no index since this store published
+  bool is_ahead_ = false;         // this store published while the cache had no index, and the cache still has none
   bool caught_up_ = false;        // the cache's generation was shown or rejected since the cache became fresh
 
   mutable std::mutex mutex_;

@@ -47,8 +47,8 @@ struct config_index {
 [[nodiscard]] std::string to_text(const config_index& all);
 /// Returns std::nullopt if the data is not an index. Empty data is an index without generations.
 [[nodiscard]] std::optional<config_index> parse_index(std::string_view data);
-/// Like parse_index(), but also fails if another client may have erased the znode's data. In a copied tree, only the znode's
-/// children reveal the loss.
+/// Like parse_index(), but also fails for empty data if the znode has been written or has children, because another client
+/// may then have erased the index. The children matter because copying a tree resets the znode's version.
 [[nodiscard]] std::optional<config_index> intact_index(const node& index);
 /// Returns the index after publishing `next`, with at most `keep` generations.
 [[nodiscard]] config_index with_next(const config_index& seen, std::int64_t seen_mtime_ms, config_entry next,
@@ -63,8 +63,8 @@ inline constexpr const char* no_config_key =
     "or '='";
 [[nodiscard]] bool is_config_key(std::string_view key) noexcept;
 
-/// Puts the generation's number at the end of a random UUID, and marks the UUID with the reserved variant `e`. The
-/// number then survives a loss of the index.
+/// Puts the generation's number at the end of a random UUID, and marks the UUID with the reserved variant `e`. The names of
+/// the generation's parts contain the UUID, so the number can be recovered if the index is lost.
 [[nodiscard]] std::string numbered_uuid(std::string uuid, std::uint64_t generation);
 /// Returns the number that numbered_uuid() has stored, or 0 for any other UUID.
 [[nodiscard]] std::uint64_t generation_in(std::string_view uuid);
@@ -78,7 +78,8 @@ inline constexpr const char* no_config_key =
 [[nodiscard]] std::string_view uuid_of_part(std::string_view name);
 /// Returns the parts that belong neither to a generation in the index nor to an active publisher.
 [[nodiscard]] std::vector<std::string> leftovers(const std::vector<std::string>& children, const config_index& all);
-/// Whether the store's children prove that a publication has succeeded, because failed ones could not have left them.
+/// Whether the store's children prove that some publication has succeeded. Failed attempts at the first publication can
+/// leave parts too, so the proof is a part of generation 2 or later, or parts of two generations without a number.
 [[nodiscard]] bool shows_publication(const std::vector<std::string>& children);
 
 /// Joins the parts, verifies their size and checksum, and parses the content.

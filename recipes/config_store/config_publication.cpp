@@ -119,7 +119,8 @@ void config_publication::on_index(const node& index) {
   if (is_unchanged && known.current() != 0) return on_history(std::move(known));
   auto recovered = machine_step<config_index>([this](result<config_index> all) {
     if (!all) return on_unread(all.error());
-    // Changes need the current content, and only the caller can tell which generation that was.
+    // A publication of changes builds on the current content. The index was overwritten, so only the caller can tell which
+    // of the recovered generations was current.
     if (all->current() != 0 && std::holds_alternative<config_changes>(what_))
       return end(overwritten_index(path(), *all));
     on_history(*std::move(all));
@@ -147,7 +148,8 @@ void config_publication::on_history(config_index all) {
 /// until the caller's deadline.
 bool config_publication::can_continue_after(errc problem) {
   if (problem != errc::session_lost) return false;
-  // If the session's state is the same as at the last failure, no new session follows, or the client is pinned to the lost one.
+  // Retry only if the session has changed since the last such failure. Otherwise either no new session will follow, or this
+  // handle is pinned to the lost session.
   const auto now = steps().session();
   const std::pair state(now.generation, now.state == session_state::lost);
   return std::exchange(lost_in_, state) != state;

@@ -79,8 +79,9 @@ class recovery_machine final : public settled_machine {
   std::size_t missing_ = 0;
 };
 
-/// Builds an index in which each generation has a distinct number. A generation without a number gets its successor's number
-/// minus one. The newest one's successor is the write that destroyed the index, because each write raises `version` by one.
+/// Builds an index in which each generation has a distinct number. If a generation's UUID contains no number, the generation
+/// gets the next newer generation's number minus one. The newest generation gets `version` - 1, because each publication
+/// raised the index's version by one, and so did the write that destroyed the index.
 config_index index_of(const found_generations& found, std::int32_t version) {
   config_index all;
   auto successor = static_cast<std::uint64_t>(std::max(version, 1));

@@ -17,7 +17,7 @@ publish_machine::publish_machine(publish_settings settings, std::shared_ptr<publ
 // ---- writing --------------------------------------------------------------------------------------------------------
 
 void publish_machine::begin() {
-  if (!entry_.uuid.empty()) return clear();  // Find out whether the previous session's switch was applied.
+  if (!entry_.uuid.empty()) return clear();  // Find out whether the previous session has written the index.
   entry_.generation = settings_.seen.current() + 1;
   entry_.uuid = numbered_uuid(uuid(), entry_.generation);
   entry_.parts = settings_.parts.size();
@@ -31,7 +31,8 @@ void publish_machine::begin() {
   transaction first;
   first.create(mark(), {}, {.mode = create_mode::ephemeral, .acl = settings_.acl});
   first.create(below(part_node(entry_.uuid, 0)), settings_.parts.front(), {.acl = settings_.acl});
-  // A delayed copy could recreate the marker after clear(), so the next attempt uses other names.
+  // If the reply is lost, start again with a new UUID. A delayed copy of this transaction could otherwise recreate our
+  // marker znode after clear() has deleted it.
   send_write<operation>(commit{std::move(first)}, late_copy::use_new_name(mark()), &publish_machine::on_uploaded,
                         [this] {
                           entry_.uuid.clear();
@@ -40,7 +41,8 @@ void publish_machine::begin() {
   ask_behind(check_exists{path()}, &publish_machine::on_marked);
 }
 
-/// Checks that the index was not recreated, with the same version, before our marker znode began to prevent its deletion.
+/// Checks by its czxid that the index is still the znode that we have read. A recreated index could have the same version,
+/// which our later write would not notice. From now on the index cannot be deleted, because our marker znode is its child.
 ///
 /// The remaining parts are sent only after this reply. Otherwise they could overtake a throttled create of the marker, and
 /// other publishers delete any part that has no marker.
@@ -97,8 +99,8 @@ void publish_machine::on_switched(settled<committed> switched) {
   clear();
 }
 
-/// Deletes only our own parts, which no index has ever named. The full cleanup is left to the winner, because otherwise
-/// every loser would delete the parts of all the others.
+/// Deletes our own parts after another publisher has won. No index has ever named them. The full cleanup is left to the
+/// winner, because otherwise every loser would try to delete the parts of all the other losers.
 void publish_machine::withdraw() {
   enter("withdrawing");
   transaction own;
@@ -152,13 +154,14 @@ void publish_machine::on_index(settled<node> index) {
   if (std::ranges::any_of(children_, is_publisher_node)) act(emit_action{.what = emit_notice});
   const auto now = intact_index(*index);  // Without the index, the parts are all that is left of the history.
   auto names = leftovers(children_, now.value_or(config_index()));
-  // Even without an intact index, delete our own parts if it never named them. A repair would mistake them for a
-  // generation.
+  // If the index is damaged, delete only our own parts, and only if the index has certainly never named them. A later repair
+  // of the index would otherwise mistake them for a published generation.
   const bool unused = index->stat.mzxid == settings_.seen_stat.mzxid || index->stat.czxid != settings_.seen_stat.czxid;
   if (!now) std::erase_if(names, [&](const auto& name) { return !unused || uuid_of_part(name) != entry_.uuid; });
   unanswered_ = names.size();
   for (const auto& name : names) {
-    // Check the index's version, because a restore before this request arrives can bring back an index that names the part.
+    // Delete the part only if the index is unchanged. The servers may be restored from a backup before this request arrives,
+    // and the restored index may need the part.
     transaction unless_changed;
     unless_changed.check(path(), index->stat.version).remove(below(name));
     send_write(commit{std::move(unless_changed)}, late_copy::use_new_name(below(name)),

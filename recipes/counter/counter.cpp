@@ -46,7 +46,8 @@ struct counter_reader {
       return error(errc::data_inconsistency, recipe, path,
                    "another client has emptied the znode, so its number is lost; give it a number with set()");
     }
-    // A znode that was created beforehand, for example for its ACL, is a new counter.
+    // An empty znode that was never written counts as a new counter. An operator may have created it in advance, to set its
+    // ACL.
     if (const auto number = from_node_data(seen.data.empty() ? initial : seen.data, format)) return *number;
     return error(errc::data_inconsistency, recipe, path,
                  "the znode's data is not a number in the counter's format; give all clients the same format");
@@ -137,8 +138,8 @@ void start(versioned_node& on, counter_format format, step how, handler<node> do
   on.async_update(in_terms_of_nodes(reader_of(on, format), std::move(how)), kind, std::move(done), std::move(wait));
 }
 
-/// Sends a sync, because a failed comparison writes nothing and so would not notice a stale read. The caller's read shares
-/// the round trip.
+/// Sends a sync before a compare-and-set. If the comparison fails, the call writes nothing, so no version check would reveal
+/// that it has read a stale number. The sync shares its round trip with the read that follows.
 void catch_up(const versioned_node& on, const call_options& wait) {
   if (!on.why_refused()) operations(on.client()).async_sync(on.settings().path, nullptr, wait);
 }

@@ -38,8 +38,8 @@ void begin_enter(const operations& client, const double_barrier_options& options
                        [own](const recipes::verdict&) { return *own; });
 }
 
-/// Deletes a member's znode by its unique name. Comparing the czxid would miss a znode from a delayed copy of its
-/// create.
+/// Deletes a member's znode by its unique name, whatever its czxid. A delayed copy of the member's create may have recreated
+/// the znode, and that znode must be deleted too.
 class abandon_machine final : public recipes::settled_machine {
  public:
   explicit abandon_machine(std::string own) : settled_machine("double_barrier", std::move(own)) {}

@@ -86,8 +86,9 @@ void enter_machine::on_ready(settled<stat_t> ready) {
   look_again_ = false;
 }
 
-/// A write event for `ready` opens the barrier by itself, because Curator's members may delete `ready` before our next read.
-/// After a disconnect the event is not enough, because a restore can bring back an earlier `ready`.
+/// An event that `ready` was created or written lets us pass the barrier, even if our next read does not find `ready`.
+/// Curator's members may delete `ready` that quickly. After a disconnect the event proves nothing, because servers that were
+/// restored from a backup may have the `ready` of an earlier round.
 void enter_machine::on_ready_change(watch_event_type what) {
   const bool was_written = what == watch_event_type::created || what == watch_event_type::data_changed;
   was_opened_ = was_opened_ || (was_written && !look_again_);
@@ -100,7 +101,8 @@ void enter_machine::on_change() {
 }
 
 void enter_machine::on_listed(settled<child_list> children) {
-  // After a deletion the member joins under a new name, since a restore may bring back the znode with the old one.
+  // If our znode was deleted, join again under a new name. Servers that are restored from a backup may bring back the old
+  // znode.
   if (children.is(errc::no_node)) return begin();
   if (!children) return give_up(children.error());
   auto members = children->names;
@@ -116,7 +118,8 @@ void enter_machine::on_listed(settled<child_list> children) {
   wait();
 }
 
-/// Returns our own name, and one name for each other member. The znode of a crashed process stays until its session expires.
+/// Returns our own name, and one name for each other member ID. A member that has crashed and restarted has two znodes until
+/// its old session expires, and must count only once.
 std::vector<std::string> enter_machine::one_per_id(const std::vector<std::string>& others) const {
   const auto own = node_name(own_->path);
   std::vector<std::string> counted{std::string(own)};
@@ -179,7 +182,8 @@ void enter_machine::judge(const std::vector<std::string>& others) {
   }
 }
 
-/// A member whose znode is older than the write of `ready` proves that the round is still in progress.
+/// Handles the stat of another member. If that member's znode is older than the last write of `ready`, the member entered
+/// with that `ready` and is still inside. The round is then still in progress, and we may enter too.
 void enter_machine::on_other(const std::string& child, settled<stat_t> other) {
   if (other && other->ephemeral_owner == 0) return refuse_child(child);
   if (other && other->czxid < ready_->mzxid) return succeed();
@@ -187,9 +191,9 @@ void enter_machine::on_other(const std::string& child, settled<stat_t> other) {
   if (--unjudged_ == 0) wait();
 }
 
-/// Opens the barrier. An existing `ready` is rewritten, which makes it newer than all members. The transaction checks
-/// that enough members still exist, because some may have left since the listing, and newcomers would mistake `ready`
-/// for theirs.
+/// Opens the barrier by creating or rewriting `ready`, which makes `ready` newer than all members' znodes. The transaction
+/// checks that enough members still exist. Some may have left since the listing, and the members that have joined since
+/// would then pass the barrier with too few present.
 void enter_machine::open(const std::vector<std::string>& members) {
   go_on("opening");  // The watch stays, because another member may open the barrier and leave meanwhile.
   const auto checks_in_a_request = most_check_bytes / (options_.path.size() + bytes_beside_path);
@@ -204,7 +208,8 @@ void enter_machine::open(const std::vector<std::string>& members) {
   } else {
     writes.create(ready_path(), {}, {.mode = create_mode::persistent, .acl = options_.acl});
   }
-  // A delayed copy is harmless: the members have unique names, and leave before a later round's `ready` can have this version.
+  // A delayed copy cannot open a later round. The transaction checks this round's members, whose names are unique, and those
+  // members are gone before a later round's `ready` can have the expected version.
   send_write(commit{std::move(writes)}, late_copy::accepted("It fails once the members that it checks have left."),
              &enter_machine::on_opened, &enter_machine::look);
 }

@@ -35,7 +35,7 @@ class enter_machine final : public settled_machine {
   void begin() override;
   void on_cancel() override;
   void on_suspended() override { look_again_ = true; }
-  void on_reconnected() override { on_change(); }  // no watch reports what a restore has changed
+  void on_reconnected() override { on_change(); }  // no watch reports a restore from a backup
 
   void on_created(settled<created> made);
   void on_ready(settled<stat_t> ready);

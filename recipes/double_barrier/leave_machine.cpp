@@ -85,8 +85,9 @@ void leave_machine::clear() {
     remove_at(guarded.writes, join_path(directory_, ready_name), ready_->version);
     remove(std::move(guarded));
   }
-  // Send the deletion even if another client has deleted our znode. The reply makes our client delete it again if a
-  // restore brings it back.
+  // Send the deletion even if another client has already deleted our znode. The reply (`no_node`) makes our client record
+  // the znode as deleted, in detail::recipe_znodes. If the servers are later restored from a backup that has the znode, the
+  // client uses that record to delete the znode again.
   if (own_is_there_ || !has_removed_own_) remove(remove_node{path()});
   go_on_when_answered();
 }

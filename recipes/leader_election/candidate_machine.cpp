@@ -15,7 +15,8 @@ constexpr duration longest_failback_retry = std::chrono::minutes(5);
 /// A transaction deletes at most this many znodes, which keeps it far below the servers' limit for a request.
 constexpr std::size_t most_overtaken = 256;
 
-/// Returns a candidate's queue settings. A candidate with a priority needs its own listing when it joins.
+/// Returns a candidate's queue settings. A candidate with a priority has to see all candidates ahead of it, so it uses none
+/// of the shortcuts that save a listing.
 contender_settings candidate_settings(const leader_election_options& options, std::shared_ptr<local_queues> local) {
   auto queue = election_queue(options);
   queue.may_be_overtaken = true;
@@ -24,8 +25,8 @@ contender_settings candidate_settings(const leader_election_options& options, st
   return queue;
 }
 
-/// Returns the key that stands for an ID in the candidate's name. An empty ID uses the host name. So does the tool's default
-/// ID, HOST-PID, which changes at each restart.
+/// Returns the key that represents an ID in the candidate's znode name. The key is derived from the host name if the ID is
+/// empty, or is zkr's default ID HOST-PID. The PID is left out so that the key survives a restart.
 std::string key_of_own(const std::string& id) {
   const auto host = this_host_name();
   return candidate_key(id.empty() || id == host + '-' + std::to_string(::getpid()) ? host : id);
@@ -86,8 +87,9 @@ void candidate_machine::find_position(const std::vector<contender>& turns) {
   if (failback_after_ && own != 0) consider_failback(turns, own);
   is_kept_back_ = own != 0 && std::any_of(turns.begin() + (pause_ ? 0 : 1), found,
                                           [this](const contender& one) { return outranks(one); });
-  // List again when the predecessor leaves, if we may then be able to overtake. That holds behind a contender that we could
-  // not overtake, and for a handoff's successor, for which candidates of release 0.8.0 step aside.
+  // List the queue again when our predecessor leaves, if that may allow us to move up. There are two such cases. A candidate
+  // with a lower priority is ahead of us, and we could not overtake it yet. Or we are the successor of a handoff, and wait
+  // for candidates of release 0.8.0 to leave the queue for us.
   set_list_when_woken(is_kept_back_ || (is_asked && own > 1));
   contender_machine::find_position(turns);
 }
@@ -100,8 +102,8 @@ bool candidate_machine::outranks(const contender& other) const {
 /// Returns the names of the waiting candidates that are ahead of us, but belong behind us.
 std::vector<std::string> candidate_machine::choose_overtaken(const std::vector<contender>& turns, std::size_t own,
                                                              bool is_wanted) const {
-  // A retried create can leave two znodes with one UUID. If the first znode is such a duplicate, its owner may lead with the
-  // other.
+  // Never overtake a znode that has the same UUID as the first znode. A retried create can leave one candidate with two
+  // znodes, and that candidate may be leading with the later one.
   const auto first_uuid = turns.front().name.substr(0, zkr::detail::contender_label_at);
   std::vector<std::string> names;
   for (auto at = own; at-- > (pause_ ? 0U : 1U) && names.size() < most_overtaken;) {
@@ -115,8 +117,8 @@ std::vector<std::string> candidate_machine::choose_overtaken(const std::vector<c
   return names;
 }
 
-/// Deletes the znodes of waiting candidates. Those that are running rejoin at the back. None of them can lead while the
-/// first znode or the pause exists, so the transaction checks that.
+/// Overtakes waiting candidates by deleting their znodes. Those candidates then rejoin at the back. The transaction must not
+/// delete a leader's znode, so it checks that the `first` znode or the pause still exists, which keeps them from leading.
 void candidate_machine::overtake(const std::string& first, const std::vector<std::string>& names) {
   ZKRECIPES_EXPECT(own_.has_value());
   transaction writes;
@@ -191,7 +193,8 @@ void candidate_machine::yield_for(const std::string& request) {
   act(emit_action{.what = emit_notice, .number = notice_yield});
 }
 
-/// Writes the next stage into the handoff request. Our watch on the request reports success, unless the request is then withdrawn.
+/// Writes the next stage into the handoff request. We learn of success from our watch on the request, unless the requester
+/// has withdrawn the request by then.
 void candidate_machine::advance_request(handoff_stage to) {
   ZKRECIPES_EXPECT(request_.has_value());
   auto next = *request_;

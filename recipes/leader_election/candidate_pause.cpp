@@ -8,9 +8,10 @@ namespace zkr::recipes {
 
 // ---- the flag -------------------------------------------------------------------------------------------------------
 
-/// Reads and watches the flag znode of a pause. The event for its creation precedes the event for any later deletion, but
-/// only on one connection. So a candidate may take its turn without a listing only after a reply of `no_node`, and only
-/// until the watch fires or the connection drops.
+/// Reads and watches the flag znode, which exists while the election is paused. A candidate must not take its turn during a
+/// pause. It may skip the listing before its turn only if this read has found no flag, and only until the watch fires or the
+/// connection drops. On one connection, the event for a new flag arrives before the event for a later deletion of the
+/// leader's znode. After a reconnect, servers report deletions first.
 void candidate_machine::read_flag() {
   needs_listing_ = true;
   ++flag_reads_;
@@ -32,7 +33,8 @@ void candidate_machine::on_flag(settled<stat_t> found) {
   }
   ask_lasting(list_children{path()}, [this](settled<child_list> children) {
     if (children) follow_pause(pause_in(children->names));
-    if (pause_ && pause_->key == key_) list_if_waiting();  // We may have joined just before the flag.
+    // If the pause is for our ID, we may now overtake. Our last listing may be older than the pause, so list again.
+    if (pause_ && pause_->key == key_) list_if_waiting();
   });
 }
 
@@ -45,13 +47,14 @@ void candidate_machine::follow_pause(std::optional<pause_record> now) {
   stop(pause_timer_);
   is_resumed_ = false;
   if (!now) return;
-  // The reply to a create has no timestamps on ClickHouse Keeper 25.
+  // Read our own znode for its ctime, because the reply to a create has no timestamps on ClickHouse Keeper 25.
   ask_lasting(check_exists{own_->path},
               [this, record = *now](settled<stat_t> own) { read_record(record, own ? *own : stat_t{}); });
 }
 
-/// Reads the record znode of a pause, and watches it, because resume() writes to it and a repeated pause replaces it. The
-/// pause's age at our create is the difference of two server timestamps. A timer measures the rest of the limit.
+/// Reads the record znode of a pause, and watches it, because resume() writes to it and a repeated pause replaces it. It
+/// also starts a timer for the rest of the pause's time limit. The time that had passed before we joined is the ctime of our
+/// znode minus the ctime of the record.
 /// @param own  The stat of our znode. It is set only for the first read, which starts the timer.
 void candidate_machine::read_record(const pause_record& record, std::optional<stat_t> own) {
   const auto on_read = [this, record, own](settled<node> found) {
@@ -69,8 +72,8 @@ void candidate_machine::read_record(const pause_record& record, std::optional<st
   ask_lasting(read_node{join_path(path(), record.name()), true}, on_read, [this, record] { read_record(record, {}); });
 }
 
-/// Ends a resumed pause if it reserves the leadership for us and we lead, which proves that our process is running. A
-/// process that is stopping leaves the pause for its replacement to end.
+/// Ends the pause if resume() has been called, the pause is for our ID, and we are the leader. Leading proves that our
+/// process is running. If our process is shutting down, we keep the pause, and the restarted process ends it.
 void candidate_machine::end_pause_if_resumed() {
   if (pause_ && is_resumed_ && pause_->key == key_ && holds_grant() && !stopping_.stop_requested()) end_pause(*pause_);
 }

@@ -50,8 +50,8 @@ std::optional<pause_record> pause_in(const std::vector<std::string>& children) {
   return std::nullopt;
 }
 
-/// Protects the znodes of a pause, unless the command deletes the whole election. A write is harmful too, because it would
-/// use up the watch of another client's candidate.
+/// Protects the znodes of a pause, unless the command deletes the whole election. Overwriting them is harmful too. A
+/// candidate of another library waits for the flag znode's deletion, and a write would consume its one-shot watch.
 std::optional<znode_use> pause_use(const use_query& asked) {
   if (!belongs_to_pause(asked.path)) return std::nullopt;
   const std::string election(parent_path(asked.path));

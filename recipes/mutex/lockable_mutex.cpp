@@ -67,8 +67,8 @@ class lockable_mutex::state {
     return acquired.error();
   }
 
-  /// Waits until no other thread of this process uses this object. The znode alone cannot exclude those threads, because it
-  /// can be lost.
+  /// Waits until no other thread of this process uses this object. The ZooKeeper lock alone is not enough: if it were lost,
+  /// a second thread could acquire it while the first thread still uses this object.
   bool enter(std::optional<duration> timeout) {
     std::unique_lock guard(local_mutex_);
     const auto is_free = [this] { return !entered_; };

@@ -72,8 +72,9 @@ void step_machine::on_created(settled<created> made) {
   made.is(errc::no_node) ? begin() : contender_machine::on_created(made);
 }
 
-/// Writes to the reservation before the step starts. The new version makes any deletion in flight fail, which could
-/// otherwise delete the reservation after this step.
+/// Writes to the reservation before the step (the work under the reservation) starts. Another client may have a deletion of
+/// the reservation in flight, which expects the old version. The write makes that deletion fail. It could otherwise be
+/// applied after this step, and end a reservation that is in use.
 void step_machine::on_turn() {
   ZKRECIPES_EXPECT(own_.has_value());
   enter(touching_state);
@@ -182,7 +183,9 @@ void release_machine::on_removed(settled<reply_value> removed) {
   fail(removed.error());
 }
 
-/// Returns the queue settings without release marks. A reservation writes none, and its data must remain its ID.
+/// Returns the mutex's queue settings, but turns off the release marks, by which a releasing holder writes its name into the
+/// parent's data. A reservation writes no such mark. A lock held under a reservation must not write one, because its parent
+/// is the reservation's znode, whose data is the reservation's ID.
 contender_settings queue_without_marks(const mutex_options& at, wait_mode if_blocked) {
   auto queue = mutex_queue(at);
   queue.marks_from.reset();

@@ -19,8 +19,9 @@ void start_step(const operations& client, const mutex_options& at, std::string i
 /// Returns held_lock::step() for the znode of a holder.
 [[nodiscard]] std::int64_t step_number(std::string_view holder);
 
-/// Returns a transaction that raises a reservation's `pzxid` above its `mzxid`, which tells waiters that a step has not ended
-/// cleanly. Apache ZooKeeper raises `pzxid` when it deletes a killed step's znode, but ClickHouse Keeper only on a create.
+/// Returns a transaction that marks a step as running. It creates and deletes a child of the reservation, which raises the
+/// reservation's `pzxid` above its `mzxid`. A clean end of the step raises `mzxid` again, so waiters can recognize a killed
+/// step. Apache ZooKeeper also raises `pzxid` when it deletes a killed step's znode, but ClickHouse Keeper does not.
 [[nodiscard]] transaction mark_of_running_step(const std::string& reservation, const acl_list& acl);
 
 /// The error of a step or a release that does not find its reservation.

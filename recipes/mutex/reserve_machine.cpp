@@ -9,7 +9,8 @@
 namespace zkr::recipes {
 namespace {
 
-/// The fourth group of a UUID whose fifth group begins with digits of the reservation's key.
+/// A `reserve` call puts this constant into the fourth group of the UUID in its znodes' names. The constant tells other calls
+/// that the fifth group begins with digits of the reservation's key, which is derived from the reservation's ID.
 constexpr std::string_view keyed_group = "e1d0-";
 constexpr std::size_t keyed_group_at = zkr::detail::uuid_layout::flags.at;
 constexpr duration unreadable_call_pause = std::chrono::seconds(10);
@@ -23,8 +24,9 @@ reserve_machine::reserve_machine(contender_settings queue, duration idle_limit) 
 
 // ---- joining --------------------------------------------------------------------------------------------------------
 
-/// Creates our znode and two placeholder znodes (pads). A waiter may skip its listing based on the three contenders ahead of
-/// it. With the pads, all three belong to this call, so the next waiter lists the queue and finds the reservation.
+/// Creates our znode and two placeholder znodes (pads) after it. A waiter may take the lock without listing the queue,
+/// judging only by the three contenders ahead of it, and would then miss the reservation. With the pads, those three znodes
+/// all belong to this call, which never allows that shortcut.
 void reserve_machine::join(std::string stem) {
   if (needs_parents_) make_directory(path(), parent_options());
   std::vector<std::string> stems{stem};
@@ -38,7 +40,8 @@ void reserve_machine::join(std::string stem) {
       [this, stem](settled<committed> made) { on_joined(stem, made); }, [this, stems] { on_join_lost(stems); });
 }
 
-/// Returns a UUID that includes part of our ID's key, so that later `reserve` calls with other IDs need not watch us.
+/// Returns a UUID that includes digits of the key that is derived from our reservation ID. A later `reserve` call can then
+/// see from our znodes' names that its ID differs from ours, and need not watch our znodes.
 std::string reserve_machine::own_uuid() const {
   auto made = uuid();
   if (made.size() == zkr::detail::uuid_layout::length) made.replace(keyed_group_at, key_digits().size(), key_digits());
@@ -47,8 +50,8 @@ std::string reserve_machine::own_uuid() const {
 
 std::string reserve_machine::key_digits() const { return std::string(keyed_group) + name_.key.substr(0, 6); }
 
-/// Watches a placeholder znode (pad) of an earlier call that may have our ID. That call deletes its pads when it gets the
-/// reservation, which we have to notice even if we are far back in the queue.
+/// Watches a placeholder znode (pad) of an earlier `reserve` call that may have our ID. That call deletes its pads when it
+/// creates the reservation. We must then take over the reservation, even if we are far back in the queue.
 void reserve_machine::watch_call(const std::string& pad) {
   if (std::exchange(watched_call_, pad) == pad) return;
   const auto moved = [this, pad] {
@@ -107,14 +110,15 @@ void reserve_machine::find_position(const std::vector<contender>& queue) {
   const auto call = std::find_if(queue.begin(), own, [this, digits = key_digits()](const contender& one) {
     if (!is_pad(join_path(path(), one.name))) return false;
     const auto groups = std::string_view(one.name).substr(std::string_view("_c_").size() + keyed_group_at);
-    return groups.starts_with(digits) || !groups.starts_with(keyed_group);  // Release 0.7.0 shows no key.
+    return groups.starts_with(digits) || !groups.starts_with(keyed_group);  // Names of release 0.7.0 contain no key.
   });
   call == own ? watched_call_.clear() : watch_call(join_path(path(), call->name));
   contender_machine::find_position(queue);
 }
 
-/// Takes over an existing reservation with our ID. The write makes a deletion in flight fail, whether that comes from
-/// an earlier release or from a waiter that found the reservation idle.
+/// Takes over an existing reservation with our ID, by writing to it. The write raises the reservation's version, so a
+/// deletion that is still in flight fails. An earlier release call, or a waiter that found the reservation idle, may have
+/// sent one.
 void reserve_machine::adopt(const std::string& reservation, const reservation_name& stored) {
   if (stored.idle_limit && (!name_.idle_limit || *stored.idle_limit < *name_.idle_limit)) {
     return leave_with(own_error(errc::invalid_state, "the lock is already reserved for \"" + settings().id +
@@ -134,8 +138,9 @@ void reserve_machine::adopt(const std::string& reservation, const reservation_na
              then);
 }
 
-/// Replaces our znodes with the reservation, which keeps our sequence number. Its fencing token is our czxid, because the
-/// reservation's own czxid is higher than those of the waiters.
+/// Replaces our znodes with the reservation, which keeps our sequence number. The fencing token is the czxid of our queue
+/// znode. The reservation's own czxid is higher than the tokens of the waiters that get the lock after us, so it cannot be
+/// used.
 void reserve_machine::on_turn() {
   ZKRECIPES_EXPECT(own_.has_value());
   enter("converting");
@@ -143,7 +148,7 @@ void reserve_machine::on_turn() {
   const auto reservation = with_label(own_->path, name_.label());
   transaction writes;
   writes.create(reservation, settings().id, {.acl = settings().parent_acl});
-  // These fail if the ACL would keep the owner from running a step or from releasing.
+  // This write and check fail the transaction if the ACL would keep the owner from running a step or from releasing.
   writes.set(reservation, settings().id).check(reservation);
   writes.remove(own_->path);
   for (const auto& pad : pads_) writes.remove(pad);

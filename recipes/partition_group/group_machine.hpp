@@ -37,8 +37,9 @@ class group_machine : public settled_machine {
   /// Reads a znode and watches it. `then` receives null if the znode does not exist.
   void follow(const std::string& at, followed& state, std::function<void(const node*)> then);
   void follow_children(const std::string& at, followed& state, std::function<void(const child_list&)> then);
-  /// Reads at least one znode. `then` receives an empty entry for each missing one, and for each unreadable one for whose
-  /// index and error `skips` returns true. After any other error, `failed` is called and the job is retried.
+  /// Reads the znodes in `all`, which must not be empty, and passes them to `then`. An entry is empty if its znode is
+  /// missing, or if its read has failed and `skips(index, error)` returns true. After any other error, `failed` is called
+  /// instead, and the job is retried.
   void read_all(const std::vector<std::string>& all, std::function<void(std::vector<std::optional<node>>&)> then,
                 std::function<void()> failed, std::function<bool(std::size_t, const error&)> skips = {});
 

@@ -71,8 +71,8 @@ struct member_plan {
 /// The partitions of one member, by fencing token.
 using route_list = std::map<std::int64_t, number_list>;
 
-/// How often a member has claimed a partition since its plan has listed it. It shows operators a partition that keeps
-/// being released, and has no effect on the protocol.
+/// Counts how often a member has claimed a partition since the planner assigned the partition to that member. Operators can
+/// thus spot a partition that is released again and again. The count has no effect on the protocol.
 struct claim_history {
   static constexpr std::size_t most_times = 3;
 

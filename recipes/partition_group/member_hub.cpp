@@ -46,7 +46,7 @@ class member_hub::lease_listener final : public driver::listener {
     if (why.code() == errc::invalid_argument) report_problem(hub_->client_, why);
     hub_->leave_if_refused(why);
   }
-  /// The lease is over, whether or not the application has released its partitions.
+  /// Makes the member release the partitions when their lease has ended, even if the application has not released them.
   void on_finish() override {
     for (const auto& one : claims_) tell_member(*one, std::nullopt, {});
   }
@@ -150,7 +150,8 @@ void member_hub::stop() noexcept {
   if (member) member->post(cancel{errc::closed});
 }
 
-/// Leaves the group if the settings allow no lease. The member could never own its partitions, so other members must get them.
+/// Leaves the group if the client has rejected a lease because of its settings (invalid_argument). This member could then
+/// never own its partitions, so other members must get them.
 void member_hub::leave_if_refused(const error& why) {
   if (why.code() != errc::invalid_argument || !verdict_) return;
   verdict_ = why;
@@ -203,8 +204,8 @@ void member_hub::on_finish() {
   answer_leaving(std::move(waiting));
 }
 
-/// Completes the calls of leave after the `on_revoked` callbacks, unless those take too long. The caller may destroy the
-/// group next.
+/// Completes the pending leave calls after the `on_revoked` callbacks have run, or after `drain_timeout`. A caller may
+/// destroy the group as soon as its call completes, which would drop the callbacks that have not run.
 void member_hub::answer_leaving(std::vector<handler<void>> waiting) {
   if (waiting.empty()) return;
   auto answer = [waiting = std::move(waiting), verdict = verdict_](const result<void>& /*in_time*/) mutable {
@@ -222,7 +223,8 @@ void member_hub::report_standby(int number, bool is_standby) {
   gate_.run([handlers = handlers_, number, is_standby] { handlers->on_standby(number, is_standby); });
 }
 
-/// A promoted standby remains a standby until it has the partition, so that the application keeps its warm state.
+/// Tells the application for which partitions this member is a standby. If the plan makes a standby the owner, the member
+/// still counts as a standby until it has claimed the partition, so that the application keeps its warm state.
 void member_hub::on_plan(const member_plan& plan) {
   std::erase_if(standby_, [&](int number) {
     const auto is_in = [number](const number_list& all) { return std::binary_search(all.begin(), all.end(), number); };

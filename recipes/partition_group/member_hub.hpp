@@ -19,7 +19,7 @@ class member_hub final : public driver::listener,
   member_hub(operations client, partition_group_options options, partition_handlers handlers,
              const operations& for_handlers);
 
-  /// The callbacks run for as long as the result exists.
+  /// Returns a subscription whose destruction stops the callbacks.
   [[nodiscard]] subscription callbacks() const { return gate_.handle(); }
   // These handlers run on the client's inner strand, or inside the call.
   /// With `outlasts_session`, the member also waits for the session of another member with its ID to expire.

@@ -67,8 +67,9 @@ class admin_machine final : public settled_machine {
     });
   }
 
-  /// Every call raises the version of `config`, even if it changes nothing else. That makes delayed copies of any
-  /// client's earlier calls fail. An operator that may not write `config` only checks the version.
+  /// Creates or deletes the member's znode in `drained`, if `changes` is true. The transaction always raises the version of
+  /// `config`, so that a delayed transaction of an earlier call, from any client, fails instead of undoing this change. If
+  /// the ACL forbids writing `config`, the transaction only checks the version.
   void set_drained(bool changes = true) {
     transaction writes;
     if (may_write_config_) set_at(writes, paths_ / "config", config_.data, config_.stat.version);

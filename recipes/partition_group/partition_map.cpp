@@ -13,7 +13,8 @@ namespace zkr {
 namespace recipes::partitions {
 namespace {
 
-/// Whether the planner has acted on all changes. next_plan() leaves an up-to-date plan as it is, so any move means that it has not.
+/// Whether the stored plans are up to date. next_plan() does not change an up-to-date plan, so if it moves a partition, the
+/// planner still has work to do.
 bool is_plan_current(const group_config& config, const std::vector<partition_member>& members,
                      std::map<std::string, member_plan> plans) {
   std::vector<planned_member> stored;

@@ -99,7 +99,8 @@ class plan_draft {
     }
   }
 
-  /// Sets each member's quota to its exact share, rounded down or up. Members that already own the larger number round up first.
+  /// Sets each member's quota to its exact share of the partitions, rounded down or up. Members that already own the
+  /// rounded-up number are rounded up first, so that fewer partitions move.
   void set_quotas() {
     std::int64_t weights = 0;
     for (const auto& one : members_) weights += one.plan.terms.draining ? 0 : one.plan.terms.weight;
@@ -155,7 +156,8 @@ class plan_draft {
 
   // ---- standbys ----
 
-  /// The hash changes with the load. This spreads the standbys of one owner's partitions over many members.
+  /// Returns the key that ranks a member as a candidate for standby. The hash that breaks ties changes with the member's
+  /// load, so that the standbys of one owner's partitions are spread over many members.
   [[nodiscard]] standby_key key_of(seat who) const {
     auto hash = (std::uint64_t{who} << 32U | static_cast<std::uint64_t>(loads_[who].backed)) * 0x9e3779b97f4a7c15U;
     hash = (hash ^ hash >> 32U) * 0xbf58476d1ce4e5b9U;
@@ -174,7 +176,8 @@ class plan_draft {
     return std::any_of(one.standbys.begin(), one.standbys.end(), is_there) ? overlap::with_standby : overlap::none;
   }
 
-  /// Returns the least loaded of the members in the best zones, or no_seat.
+  /// Returns the best new standby for a partition, or no_seat. The lowest zone `overlap` decides first, and then the lowest
+  /// load.
   [[nodiscard]] seat best_standby(const part& one) const {
     auto attainable = overlap::with_owner;
     for (auto zone = open_zones_.begin(); zone != open_zones_.end() && attainable != overlap::none; ++zone) {
@@ -226,7 +229,7 @@ class plan_draft {
         count_standby(who, +1);
       }
     }
-    // Each replacement improves the zones, or keeps them and evens out the load, so the loop ends.
+    // The loop ends, because each replacement either lowers the zone overlap, or keeps the overlap and evens out the load.
     for (bool improved = !config_.paused; improved;) {
       improved = false;
       for (auto& one : parts_) improved = improve_standbys(one) || improved;

@@ -218,8 +218,8 @@ class planner_machine final : public group_machine {
       // plans_ is updated before the write succeeds. After any failure, the planner loads the plans again.
       const auto [known, is_new] = plans_.try_emplace(id);
       auto& stored = known->second;
-      // No version is checked. Only the planner writes plans, and the check of its own znode shows that the group was not
-      // recreated.
+      // The writes need no version check, because only the planner writes plans. The transaction checks the planner's
+      // election znode, so it also fails if the group has been deleted and recreated.
       if (!next || stored.is_foreign) writes.remove(at);
       if (!next) {
         plans_.erase(known);
@@ -257,7 +257,8 @@ class planner_machine final : public group_machine {
   std::map<std::string, absence> absences_;
   std::size_t reading_ = 0;
   bool plans_loaded_ = false;
-  bool write_was_forbidden_ = false;  ///< The plans that are being loaded count as foreign.
+  /// A write has failed with no_auth, so the plans that are loaded next are marked `is_foreign`, and will be recreated.
+  bool write_was_forbidden_ = false;
   bool changed_ = false;
   bool listed_ = false;  ///< The members have been listed since the last plan.
 };
@@ -267,8 +268,8 @@ class planner_machine final : public group_machine {
 void run_planner(const operations& client, const std::string& root, const std::string& id, const acl_list& acl,
                  const std::stop_token& stop, const std::function<void(const error&)>& on_failure) {
   auto lead = [client, root, acl, stop](leadership term) {
-    // Watch `stop` directly. It also fires at_risk(), but on another thread, which could delay the release until the member
-    // has left.
+    // End the planner on `stop` as well as on at_risk(). `stop` also fires at_risk(), but later and on another thread, so the
+    // planner might otherwise release its leadership only after the member has left.
     const auto until = std::make_shared<zkr::detail::either_stop>(term.at_risk(), stop);
     run_machine(client, std::make_unique<planner_machine>(root, acl, std::move(term)),
                 handler<void>([until](const result<void>&) {}), {.stop = until->token()});

@@ -11,8 +11,9 @@ bool have_same_firings(const job_schedule& one, const job_schedule& other, job_t
   using namespace std::chrono_literals;
   if (one.text() == other.text()) return true;
   if (one.approximate_period() || other.approximate_period()) return false;
-  // Each pair is a step and a number of samples. The loop compares firings that are at least one step apart. The samples thus
-  // reach every value of the minute, the hour, both day fields and the month, and the months also reveal the zone's offsets.
+  // Compare samples of the two schedules' firings. Each pair gives the least distance between samples, and their number. The
+  // four pairs step through the minutes, the hours, the days (of month and week) and the months. The samples of the months
+  // also reveal differences between the time zones' offsets.
   constexpr std::array<std::pair<std::chrono::milliseconds, int>, 4> walks{
       {{1ms, 60}, {1h, 25}, {24h, 62}, {28 * 24h, 14}}};
   for (const auto& [step, count] : walks) {
@@ -31,7 +32,8 @@ std::chrono::milliseconds early_start_wait(const job_schedule& schedule, job_tim
   const auto previous = schedule.latest_at(now);
   const auto next = schedule.next_after(now);
   if (schedule.approximate_period() || !previous || !next) return {};
-  // Only the last 1% of a period counts as early, because a call with a short period may start almost a whole period late.
+  // A call counts as early for the next firing only in about the last 1% of the period. With a short period, a call that
+  // comes before then may be a very late call for the previous firing.
   const bool is_early = *next - now <= std::min(longest_job_wait, (now - *previous) / 100);
   return is_early ? *next - now : std::chrono::milliseconds();
 }

@@ -17,8 +17,9 @@ inline constexpr std::chrono::milliseconds longest_job_wait = std::chrono::secon
 /// Returns the time until the next firing if a call at `now` has been started early for that firing, and otherwise zero.
 [[nodiscard]] std::chrono::milliseconds early_start_wait(const job_schedule& schedule, job_time now);
 
-/// Whether `firing` is earlier than the firing of a call at `called`, or belongs to another schedule. With
-/// job_schedule::once_per(), use it only for a requested retry, because the host's clock may be wrong.
+/// Whether a call at the time `called` is meant for a later firing than `firing`, or `firing` is not in `schedule` at all.
+/// With job_schedule::once_per(), use this function only for a retry that an operator has requested, because the host's clock
+/// may be wrong.
 [[nodiscard]] bool is_other_firing(const job_schedule& schedule, job_time firing, job_time called);
 
 /// Returns the zone in a result of job_schedule::text(). It is empty for a period.

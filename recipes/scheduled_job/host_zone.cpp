@@ -20,7 +20,8 @@ std::string zone_name_in(const std::string& path) {
   return at == std::string::npos ? std::string() : path.substr(at + database.size());
 }
 
-/// Returns `name` if the file at `path` has that zone's rules. A mount or a copy can replace the file's data and keep the name.
+/// Returns `name` if the file at `path` has the rules of the zone `name`, and otherwise an error. The two can differ, because
+/// a bind mount or a copy can replace the file's content while a symbolic link still shows the old name.
 result<std::string> checked_zone_name(const std::string& path, const std::string& name) {
   const auto used = read_zone_file(path);
   if (!used.problem.empty()) return unusable_zone(used.problem);

@@ -74,7 +74,8 @@ result<void> add_action(job_history& history, job_record request, bool may_be_wr
   if (request.action == job_action::resume && pause != nullptr)
     skip_paused_firings(history, *schedule, pause->started, request);
   const auto past = request.started;
-  // Drop old pause entries, so that they do not push the last run out of the history. The new entry skips the same firings.
+  // Drop old pause and resume entries, so that they do not push the last run out of the history. The firings that the dropped
+  // entries have skipped stay skipped, because the new entry's `scheduled` is at least as late.
   constexpr int pause_entries_kept = 20;
   int seen = 0;
   std::erase_if(history.records, [&seen](const job_record& one) {
@@ -133,7 +134,8 @@ void request_action(const operations& client, const scheduled_job_options& optio
   };
   const auto state = std::make_shared<progress>(
       progress{{.id = options.id.substr(0, longest_job_id), .outcome = job_outcome::registered, .action = which}});
-  // A date in the future would delay the job, so the earlier clock is used. The date also identifies the request.
+  // The request is dated by the host's clock or the server's, whichever is earlier, because an entry that is dated in the
+  // future would delay the job. After a lost reply, the date also identifies the request in the history.
   const auto now = [client, clock = options.clock] { return clock ? clock() : wall_clock_now(client); };
   const auto read_clock = [state, client, now, path = options.path] {
     return [state, client, now, path, asked = now()](job_time server) {

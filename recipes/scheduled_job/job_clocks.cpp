@@ -7,7 +7,8 @@
 namespace zkr::recipes {
 namespace {
 
-/// If the server's clock is this close to a confirmed time, it has not jumped since.
+/// The server's clock is trusted if it is this close to confirmed_time(), because a host has then just agreed with that
+/// clock.
 constexpr std::chrono::milliseconds recently_confirmed = std::chrono::minutes(1);
 
 clock_verdict blame_clock(wrong_clock wrong, const job_clocks& shown, std::string_view evidence) {
@@ -50,7 +51,8 @@ std::chrono::milliseconds largest_skew_of(const scheduled_job_options& options) 
 wrong_clock which_has_jumped(const job_clocks& before, const job_clocks& after, duration elapsed,
                              std::chrono::milliseconds limit) {
   const auto passed = std::chrono::floor<std::chrono::milliseconds>(elapsed);
-  // Allow 0.1% of drift. The host's two clocks drift together, and that must not look like a jump of the server's clock.
+  // Allow the server's clock 0.1% of drift. The host's wall clock and monotonic clock drift together, so their drift would
+  // otherwise look like a jump of the server's clock.
   const auto doubt = passed / 1000 + before.round_trip + after.round_trip;
   const bool host = std::chrono::abs(after.host - before.host - passed) > limit;
   const bool server = std::chrono::abs(after.server - before.server - passed) > limit + doubt;
@@ -70,7 +72,8 @@ clock_verdict judge_clocks(const job_clocks& shown, job_history& history, std::c
   auto& noted = history.server_ahead;
   const bool is_known_error = noted && std::chrono::abs(ahead - *noted) < std::min(limit, std::chrono::abs(ahead));
   if (std::max(ahead, -ahead - shown.round_trip) <= limit) {
-    if (!is_known_error) noted.reset();  // Another host may have a smaller limit.
+    // Keep the note of an error that still exists, even if it is within our limit. Another host may have a smaller limit.
+    if (!is_known_error) noted.reset();
     return {};
   }
   auto verdict = find_wrong_clock(shown, confirmed_time(history), is_known_error, limit);

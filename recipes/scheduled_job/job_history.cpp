@@ -134,8 +134,9 @@ bool covers_firing(const std::vector<firing_range>& ranges, job_time firing) {
                      [&](const auto& one) { return one.first <= firing && firing <= one.last; });
 }
 
-/// Adds a firing to the ranges. If there are too many ranges, two neighbours are merged. The firings in the gap between them
-/// can then never run, so the function prefers a gap in the past, and among those the shortest.
+/// Adds a successful firing to the ranges. If there are too many ranges, two neighbours are merged. The firings in the gap
+/// between them then count as successful and can never run. The function therefore closes the shortest gap that lies before
+/// `past`, or the shortest of all gaps if none does.
 void keep_success(std::vector<firing_range>& ranges, job_time firing, job_time past) {
   if (covers_firing(ranges, firing)) return;
   const auto later = std::find_if(ranges.begin(), ranges.end(), [&](const auto& one) { return one.first > firing; });

@@ -10,7 +10,8 @@
 // The data of the znode `<path>-runs`. PROTOCOL.md describes the format, which zkr 0.1 reads and writes too.
 namespace zkr::recipes {
 
-/// The statuses of entries without a result of their own. They preserve the outcome when zkr 0.1 drops the other fields.
+/// The stored `status` of entries that have no exit status of their own. zkr 0.1 keeps this field but drops newer fields when
+/// it rewrites the history, so the status alone must show the outcome.
 namespace job_status {
 inline constexpr int unfinished = -1;
 inline constexpr int missed = -2;
@@ -56,7 +57,8 @@ struct job_history {
 /// Whether a run of the firing has succeeded, even if its entry is misdated or has been dropped.
 [[nodiscard]] bool has_succeeded(const job_history& history, job_time firing);
 
-/// Puts an entry in front, and drops the oldest entries except for the last one that closes a firing.
+/// Inserts an entry at the front, and drops the oldest entries beyond job_records_kept. The newest entry for which
+/// closes_firing() is true is never dropped.
 ///
 /// @param past  a time that has passed by all clocks that the caller knows.
 void add_record(job_history& history, job_record record, job_time past = {});

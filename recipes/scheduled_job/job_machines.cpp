@@ -15,7 +15,8 @@ job_update_machine::job_update_machine(settings with)
 void job_update_machine::begin() {
   if (!with_.read_clock) return read_history();
   enter("reading_clock");
-  // Without the lock, create the probe under the history znode, because the lock's directory exists only while it has contenders.
+  // An operator's request holds no lock, and the lock's directory may then not exist. It uses the history znode as the
+  // parent.
   const auto probe = join_path(with_.fence.operations().empty() ? path() : with_.path, "clock-" + uuid());
   auto writes = with_.fence;
   writes.create_with_stat(probe).remove(probe);
@@ -47,8 +48,8 @@ void job_update_machine::on_history(settled<node> found) {
   if (!with_.fence.operations().empty() || std::none_of(stored->records.begin(), stored->records.end(), is_running))
     return write_history(*stored, version);
 
-  // A run is recorded under the job's lock. If the lock now has no contender, either the run has died, or the history
-  // has changed and our write will fail.
+  // The history shows a running run, which must hold the job's lock. If the lock has no contender, mark the run as
+  // interrupted. If the run has in fact just finished, it has changed the history's version, and our write fails.
   ask(list_children{with_.path}, [this, history = *stored, version](settled<child_list> lock) mutable {
     const auto is_contender = [](const std::string& name) { return name.find(mutex_pattern) != std::string::npos; };
     if (lock ? std::none_of(lock->names.begin(), lock->names.end(), is_contender) : lock.is(errc::no_node))
@@ -76,7 +77,8 @@ void job_update_machine::write_history(const job_history& stored, std::optional<
   send_write(commit{std::move(writes)}, std::move(rule), &job_update_machine::on_written);
 }
 
-/// A write is resent after a lost reply. If the first attempt was applied, the second fails, and the history then has our data.
+/// Reads the history after a failed write, to see whether it has our data. A write is resent after a lost reply, and the
+/// second attempt fails if the first one was applied.
 void job_update_machine::on_written(settled<committed> written) {
   if (written) return succeed();
   enter("verifying");
@@ -84,7 +86,7 @@ void job_update_machine::on_written(settled<committed> written) {
     if (found && found->data == written_) return succeed();
     // Another client has written too. Apply the change to its history. The write still checks the lock.
     if (why.code() == errc::bad_version) return on_history(found);
-    // After the loss of the lock, the next holder may have written over our write.
+    // If the lock is lost, the outcome is unknown: our write may have been applied, and then overwritten by the next holder.
     fail(why.code() == errc::ownership_lost ? interruption(why.code(), why.detail()) : why);
   });
 }

@@ -48,7 +48,7 @@ namespace {
 constexpr std::int64_t seconds_per_day = 86'400;
 /// Cron treats a change of three hours or more as a clock correction, not as daylight saving time.
 constexpr std::int64_t longest_clock_change = std::int64_t{3} * 3'600;
-/// 29 February falls on every weekday within this time.
+/// The search for a firing ends after this time, within which even 29 February falls on every day of the week.
 constexpr std::int64_t longest_search = std::int64_t{41} * 366 * seconds_per_day;
 
 struct cron_field_kind {
@@ -159,7 +159,8 @@ bool cron_fields::matches_day(std::int64_t day) const {
   return days_.star || weekdays_.star ? by_date && by_weekday : by_date || by_weekday;
 }
 
-// Local times and instants are not in the same order around a clock change, so the search starts early and ends late.
+// Around a clock change, a later local time can be an earlier instant. The search over local times therefore starts three
+// hours early, and continues past the first match.
 std::optional<std::int64_t> cron_fields::nearest(const time_zone& zone, std::int64_t instant, direction way) const {
   const auto sign = static_cast<std::int64_t>(way);
   const std::int64_t start = round_down(zone.local_time(instant), 60) - sign * longest_clock_change;
@@ -209,7 +210,7 @@ namespace {
 constexpr std::string_view zone_prefix = "CRON_TZ=";
 constexpr std::string_view every_prefix = "@every ";
 constexpr std::string_view once_per_prefix = "@once-per ";
-/// Each entry of the history contains the text.
+/// Limits the length of a cron expression, because each entry of the job's history stores the expression.
 constexpr std::size_t longest_expression = 1024;
 /// Every zone differs from UTC by a multiple of this, so a period that divides it has the same firings in all zones.
 constexpr duration zone_offset_unit = std::chrono::minutes(15);
@@ -221,7 +222,8 @@ std::string_view without_spaces(std::string_view text) {
   return text.substr(0, text.find_last_not_of(" \t") + 1);
 }
 
-/// The name may come from a znode, so it must not lead to a file outside of the database, or depend on the host.
+/// Whether `name` is safe to look up in the time zone database. The name may come from a znode, so it must not be a path that
+/// leaves the database, or "localtime", whose meaning depends on the host.
 bool is_zone_name(std::string_view name) {
   const auto is_plain = [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '/' && c <= '9') || c == '_' || c == '+' ||

@@ -51,7 +51,8 @@ class database_zone final : public time_zone {
 
 }  // namespace
 
-// This is weak because the tool has its own definition, and a linker can still pull in this object file for a template instance.
+// This symbol is weak because `zkr` has its own definition of the function. The linker may still pull this object file into
+// `zkr` for a template instance, and would then report a duplicate symbol.
 [[gnu::weak]] loaded_zone load_time_zone(const std::string& name) {
   const auto path = zone_file_path(name);
   auto file = read_zone_file(path);
@@ -59,7 +60,8 @@ class database_zone final : public time_zone {
   cctz::time_zone listed;
   if (!cctz::load_time_zone(name, &listed)) {
     if (!file.exists) return {};
-    // cctz 2.3 rejects a few slim files. A rule that is already in force gives all firings from now on.
+    // cctz 2.3 rejects a few files in the "slim" format. If the POSIX rule at the file's end is already in effect, that rule
+    // alone gives all future firings, so it is used for all times.
     if (!file.rule || file.rule_from > std::time(nullptr)) {
       return {.problem = "cctz cannot read " + path + "; use a time zone database in the fat format"};
     }

@@ -77,7 +77,7 @@ std::optional<zone_rule> zone_rule::parse(std::string_view text) {
   reader in(text);
   zone_rule rule;
   in.name();
-  rule.standard_ = rule.summer_ = -in.time(24);  // POSIX counts westwards
+  rule.standard_ = rule.summer_ = -in.time(24);  // POSIX offsets are positive west of UTC.
   if (in.is_done()) return rule;
   in.name();
   rule.summer_ = in.is_at(',') ? rule.standard_ + 3'600 : -in.time(24);
@@ -105,8 +105,8 @@ std::int64_t zone_rule::offset_at(std::int64_t instant) const {
   if (standard_ == summer_) return standard_;
   const auto day = std::chrono::floor<std::chrono::days>(std::chrono::sys_seconds(std::chrono::seconds(instant)));
   const auto year = static_cast<int>(std::chrono::year_month_day(day).year());
-  // The latest change decides, and it may belong to a neighbouring year. If summer time begins at the instant at which
-  // it ends, it continues.
+  // The latest clock change before `instant` decides, and it may be in a neighbouring year. If one summer time ends at the
+  // instant at which the next begins, summer time continues.
   auto began = std::numeric_limits<std::int64_t>::min();
   auto ended = began;
   for (int one = year - 1; one <= year + 1; ++one) {

@@ -13,14 +13,16 @@
 // the rules.
 namespace zkr::recipes::semaphore_room {
 
-/// A wake-up is worthwhile only if at least this many permits are free. Fewer waiters advance as quickly without it.
+/// Waiters are woken together (see wake_up_machine) only if at least this many permits are free. With fewer, the waiters get
+/// their permits just as quickly one after the other.
 inline constexpr std::size_t least_for_wake_up = 4;
 
 /// Returns the part after the UUID in the name of a waiter's lock znode, such as `1of10-lock-`.
 [[nodiscard]] std::string waiter_suffix(std::size_t count, std::int32_t permits);
 /// Whether the name of a lock znode has a waiter_suffix(). Those of try-locks, Curator and earlier releases have none.
 [[nodiscard]] bool is_waiter(std::string_view lock_name);
-/// Returns the name of a lease znode without its sequence number. It shows that the znode belongs to this lock znode.
+/// Returns the name for a new lease znode, without its sequence number. The name repeats a part of the UUID in `lock_name`,
+/// so that other clients can tell which waiter owns the lease.
 [[nodiscard]] std::string lease_stem(std::string uuid, std::string_view lock_name, std::int32_t permits);
 /// Returns the number of permits that the name of a lease znode shows, if any.
 [[nodiscard]] std::optional<std::int32_t> permits_in(std::string_view lease_name);

@@ -27,8 +27,8 @@ namespace {
 
 /// Wakes the waiters of a semaphore for which there is room, by rewriting the lock znodes that they watch.
 ///
-/// It only saves time, so it ends at any problem. It is a machine of its own because the contender that starts it may
-/// release its permits at once. PROTOCOL.md describes the steps.
+/// The wake-up is only an optimization, so the machine ends at any problem. It is separate from the contender that starts it,
+/// because that contender may release its permits and end at once. PROTOCOL.md describes the steps.
 class wake_up_machine final : public settled_machine {
  public:
   /// @param path  The semaphore's znode.
@@ -58,13 +58,15 @@ void wake_up_machine::on_leases(settled<child_list> leases) {
   const auto fitting = leases ? semaphore_room::count_fitting(queue_, leases->names) : 0;
   if (fitting < semaphore_room::least_for_wake_up) return succeed();
   queue_.resize(fitting - 2);  // A waiter watches the second znode before its own.
-  // The last znode is rewritten first and alone. If that fails, another wake-up has come this far, or the ACL forbids writes.
+  // Rewrite the last znode first, and the others only if that succeeds. A failure means that another client has already woken
+  // these waiters, or that the ACL forbids writes.
   go_on("waking");
   rewrite(queue_.back());
   queue_.pop_back();
 }
 
-/// Only version 0 is written, so a znode is rewritten at most once, and the write of another client is never undone.
+/// Writes a lock znode's own data back to it, which fires the watch of a waiter. The write expects version 0, so a znode is
+/// rewritten at most once, and another client's write is never undone.
 void wake_up_machine::rewrite(const contender& watched) {
   ++rewrites_in_flight_;
   const auto znode = join_path(semaphore_layout::locks_of(path()), watched.name);

@@ -39,7 +39,8 @@ semaphore_machine::semaphore_machine(const semaphore_options& options, std::int3
       count_(static_cast<std::size_t>(count)),
       directory_(semaphore_layout::leases_of(options.path)) {}
 
-/// A try-lock's name omits the number of permits that it wants. It leaves soon, so other contenders keep no permits free for it.
+/// Returns the suffix of our lock znode's name. A waiter's suffix shows how many permits it wants, so that later contenders
+/// leave those free. A try-lock leaves the queue soon, so its suffix omits that number.
 std::string semaphore_machine::name_suffix() const {
   if (settings().if_blocked == wait_mode::try_once) return std::string(lock_pattern);
   return semaphore_room::waiter_suffix(count_, permits_);
@@ -58,8 +59,9 @@ void semaphore_machine::find_position(const std::vector<contender>& queue) {
   if (settings().if_blocked == wait_mode::wait) {
     look_for_room({queue.begin(), std::next(own)});
   } else if (position + static_cast<std::ptrdiff_t>(count_) <= permits_) {
-    // A try-lock skips the semaphore's internal lock, whose holder may be just another try-lock. The position of its lease
-    // znodes decides whether it gets the permits.
+    // A try-lock does not wait for the semaphore's internal lock, because that lock's holder may be just another try-lock
+    // while permits are free. It creates its lease znodes now, and their position among the leases decides whether it gets
+    // the permits.
     has_overtaken_ = true;
     std::copy_if(queue.begin(), own, std::back_inserter(overtaken_waiters_),
                  [](const contender& one) { return semaphore_room::is_waiter(one.name); });
@@ -68,8 +70,9 @@ void semaphore_machine::find_position(const std::vector<contender>& queue) {
   contender_machine::find_position(queue);
 }
 
-/// Takes the permits without the internal lock if enough are free for all earlier contenders too. We wait in the queue while the
-/// leases are listed. A late reply is still valid, because earlier contenders can only leave, and later ones leave room for us.
+/// Lists the leases, and takes our permits without the internal lock if enough are free for us and for all earlier
+/// contenders. We keep waiting in the queue until the listing arrives. Room that it shows cannot vanish meanwhile, because
+/// earlier contenders can only leave, and later ones leave room for us.
 void semaphore_machine::look_for_room(std::span<const contender> up_to_ours) {
   if (semaphore_room::count_fitting(up_to_ours, {}) < up_to_ours.size()) {
     has_waited_ = true;
@@ -80,7 +83,7 @@ void semaphore_machine::look_for_room(std::span<const contender> up_to_ours) {
     const bool queues =
         is_in(contender_state::listing) || is_in(contender_state::arming) || is_in(contender_state::waiting);
     if (!queues || !own_ || node_name(own_->path) != queue->back().name) return;
-    // A missing directory means that there are no leases. The first check of this function has shown that we fit in that case.
+    // no_node means that there are no leases. count_fitting() above has already shown that we fit in that case.
     has_overtaken_ =
         leases ? semaphore_room::count_fitting(*queue, leases->names) == queue->size() : leases.is(errc::no_node);
     if (has_overtaken_) return on_turn();
@@ -105,15 +108,16 @@ void semaphore_machine::request_leases(lasting how_long, const leases_reaction& 
     });
   }
   send(check_exists{path()}, [this, how_long, then, local, shared, seen = local->interruptions](settled<stat_t> own) {
-    // We have znodes in both `locks` and `leases`, so a lock's znode would be a third child.
+    // The semaphore's znode has the children `locks` and `leases`, which contain our znodes. If it has no third child, no
+    // other kind of lock uses the same path.
     if (how_long == lasting::state && own && own->num_children == 2) has_no_rival_ = true;
     if (!*shared || local->interruptions != seen) return request_leases(how_long, then, shared.get());
     then(settled<child_list>(**shared));
   });
 }
 
-/// Creates our lease znodes. A listing after these creates shows all older leases. The internal lock only orders the queue,
-/// so we request no grant for it.
+/// Creates our lease znodes when it is our turn, and then lists the leases. That listing shows all leases that are older than
+/// ours. No grant is requested for the semaphore's internal lock, because that lock only orders the queue.
 void semaphore_machine::on_turn() {
   ZKRECIPES_EXPECT(own_.has_value());
   enter(taking_leases);
@@ -147,7 +151,8 @@ void semaphore_machine::on_lease(settled<created> made) {
   go_on(counting_leases);
 }
 
-/// Checks that no lock uses the semaphore's path. That usual case costs no extra round trip. has_to_wait() handles a conflict.
+/// Records whether the listing shows that no other kind of lock uses the semaphore's path. The listing is sent together with
+/// other requests, so the usual case costs no extra round trip. has_to_wait() handles a conflict.
 void semaphore_machine::on_path_listed(settled<child_list> children) {
   has_no_rival_ = children && rivals_among(children->names, rival_kind::lock).empty();
 }
@@ -167,8 +172,8 @@ void semaphore_machine::watch_leases() {
   ask(list_children{directory_, true}, counted, &semaphore_machine::list_leases);
 }
 
-/// We get the permits if our last lease is among the first lowest_limit(). Returns true if we must wait, and false if
-/// this function has already started the next step.
+/// Decides from a listing of the leases whether we get the permits. We do if the position of our last lease is at most
+/// lowest_limit(). Returns true if we must wait, and false if this function has already started the next step.
 bool semaphore_machine::has_to_wait(settled<child_list> children) {
   const auto place = children ? place_among(*children) : 0;
   const auto unnumbered = std::find_if(leases_.begin(), leases_.end(), [](const auto& one) {
@@ -190,7 +195,7 @@ bool semaphore_machine::has_to_wait(settled<child_list> children) {
     ask_for_grant({last, czxid, last, any_version});
     wake_others_if_due(limit - std::ssize(children->names));
   } else if (settings().if_blocked == wait_mode::try_once) {
-    // A contender that we have overtaken may be a try-lock too, whose leases are about to go.
+    // List again before giving up. The leases ahead of ours may belong to other try-locks, which are about to delete them.
     const auto sequence = parse_sequence(node_name(leases_.begin()->first), lease_pattern).value_or(0);
     const auto blockers = static_cast<std::size_t>(std::max(place - limit, 1));
     const bool lists_again = has_overtaken_ && lease_tries_.allows_another(blockers, sequence);
@@ -204,7 +209,8 @@ bool semaphore_machine::has_to_wait(settled<child_list> children) {
 /// Returns the position of our last lease, counted from 1, or 0 if one of our leases is missing.
 std::int32_t semaphore_machine::place_among(const child_list& children) {
   auto all = sort_contenders(children.names, {std::string(lease_pattern)});
-  auto before_or_ours = static_cast<std::int32_t>(all.unknown.size());  // Their creators may count them as leases too.
+  // Each znode with an unknown name uses up a permit, because the client that created it may regard it as a lease.
+  auto before_or_ours = static_cast<std::int32_t>(all.unknown.size());
   constexpr auto meaning = "the znode's name is not that of a lease; the znode uses up one permit and is not deleted";
   for (auto& one : no_leases_.news(std::move(all.unknown), recipe_name, directory_, meaning)) report(std::move(one));
 
@@ -223,8 +229,8 @@ std::int32_t semaphore_machine::place_among(const child_list& children) {
   return place;
 }
 
-/// Returns the lowest `permits` setting in the names of our lease znodes and the older ones. Each holder relies on its own
-/// setting.
+/// Returns the lowest `permits` setting of this contender and of the older leases, whose names show the setting. We must
+/// respect the lowest one, because each holder relies on its own limit not being exceeded.
 std::int32_t semaphore_machine::lowest_limit(const child_list& children) {
   const auto newest = newest_sequence();
   auto lowest = permits_;
@@ -259,8 +265,8 @@ bool semaphore_machine::leaves_room_for_overtaken(const child_list& children) co
   return semaphore_room::count_fitting(overtaken_waiters_, leases) == overtaken_waiters_.size();
 }
 
-/// Asks for other waiters to be woken if enough permits are free. Only contenders near the front of the queue notice that
-/// themselves.
+/// Asks for a wake_up_machine if enough permits are free and other contenders are likely to be waiting. Only the waiters near
+/// the front of the queue would notice the free permits by themselves.
 void semaphore_machine::wake_others_if_due(std::ptrdiff_t free_permits) {
   const auto* const local = sharers();
   const bool joins_blindly = local != nullptr && local->count > settings().lists_up_to;  // without checking for room

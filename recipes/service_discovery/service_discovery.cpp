@@ -67,7 +67,8 @@ result<persistent_node_options> node_of(const operations& client, const service_
                                  .parent_acl = options.parent_acl};
 }
 
-/// Registers the instance's znode, and completes and checks its data now and at each change.
+/// Registers the instance's znode. Whenever its data is set, missing fields are filled in from `first`, and an unusable
+/// address or port is reported.
 void start_instance(const operations& client, const persistent_node_options& node, const service_instance& first,
                     handler<registration> done, const call_options& wait) {
   auto checked = [client, path = node.path, first](std::string data) {

@@ -196,7 +196,7 @@ result<std::string> to_json(const service_instance& of) {
 }
 
 result<service_instance> parse_service_instance(std::string_view text) {
-  const auto all = parse(text, deepest + 1);  // The document encloses the payload.
+  const auto all = parse(text, deepest + 1);  // `deepest` limits the payload; the document adds one level.
   if (!all || !all->is_object()) return no_instance("the document is not a JSON object");
   service_instance found;
   if (!take(*all, "name", found.name) || found.name.empty()) return no_instance("name must be a non-empty string");

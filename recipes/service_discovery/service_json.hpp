@@ -6,8 +6,8 @@
 
 namespace zkr::recipes {
 
-/// Fills in the ID, the address and the registration time that an instance's JSON document lacks, from the instance as it
-/// was registered. Returns any other data unchanged.
+/// If `data` is an instance's JSON document that lacks the ID, the address or the registration time, fills them in from
+/// `registered`. Returns any other data unchanged.
 [[nodiscard]] std::string with_defaults(std::string data, const service_instance& registered);
 
 }  // namespace zkr::recipes

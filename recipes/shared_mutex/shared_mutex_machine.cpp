@@ -13,7 +13,7 @@ std::string shared_mutex_machine::own_uuid() const {
 /// One transaction replaces the writer's znode with a reader's znode that has the same sequence number. Other clients always
 /// see one of the two, so no contender can get in between.
 void shared_mutex_machine::on_downgrade() {
-  if (!reader_.empty()) return;  // The pending result serves all callers.
+  if (!reader_.empty()) return;  // A downgrade is in progress, and its result answers this call too.
   if (!holds_grant()) {
     return act(emit_action{.what = emit_downgraded, .problem = error(errc::ownership_lost, "downgrade", path())});
   }
@@ -24,7 +24,8 @@ void shared_mutex_machine::on_downgrade() {
   enter("downgrading");
   act(suspend_check{});
   transaction writes;
-  // The next contender sees this write instead of the deletion, and therefore lists the queue.
+  // Write the znode before deleting it, so that the next contender's watch reports a data change. That contender then lists
+  // the queue and finds our reader's znode. A deletion alone would look like a release.
   if (announces_itself(name)) writes.set(own_->path, settings().id);
   writes.remove(own_->path).create(reader_, settings().id, {.mode = create_mode::ephemeral, .acl = settings().acl});
   commit_once(std::move(writes), &shared_mutex_machine::on_changed);

@@ -9,8 +9,8 @@ namespace {
 constexpr std::size_t sequence_digits = 10;
 constexpr std::size_t most_tasks_in_a_round = 1000;
 
-/// Takes the next task from the head. Returns nothing at a task's last attempt, because each worker must decide for itself
-/// whether to take a last attempt.
+/// Takes the next task from the head, to assign it to another worker. Returns nothing if the next task has only one attempt
+/// left. A worker that has been failing must be able to leave such a task to others, so it is never assigned.
 std::optional<task_ref> next_assignable(head& first, std::int64_t end, const work_queue_options& options) {
   if (first.retries.empty()) return first.next < end ? std::optional(task_ref{first.next++, 0}) : std::nullopt;
   const auto retry = first.retries.front();
@@ -19,7 +19,7 @@ std::optional<task_ref> next_assignable(head& first, std::int64_t end, const wor
   return retry;
 }
 
-/// A note begins with the sequence number of its worker's znode, and a dot.
+/// Returns the prefix of a worker's notes (see add_notes()): the sequence number of the worker's znode, and a dot.
 std::string note_owner(std::string_view worker) { return std::to_string(numbers_in(worker).back()) + '.'; }
 
 /// Removes the first note, and returns it with the space that ends it.
@@ -31,8 +31,9 @@ std::string_view take_note(std::string_view& notes) {
 
 }  // namespace
 
-// Once the sequence counter of `workers` has overflowed, a number can have a minus sign, which would change the order
-// of the waiting list.
+// An entry that accepts assignments contains `wanted` and the sequence number of the worker's znode. Both are left out if
+// that number has a minus sign, after an overflow of the counter. in_waiting_order() would take the sign for the hyphen
+// before the entry's own sequence number.
 std::string entry_name::prefix() const {
   const std::string key(worker_key(worker));
   const auto number = worker.substr(key.size() + 1);
@@ -70,8 +71,8 @@ std::vector<assignment> assign_tasks(const queue_setup& setup, const std::vector
   return all;
 }
 
-// The transaction checks that each worker still exists. The sweeper runs only when a worker leaves, so it would miss an
-// assignment for a worker that has already left.
+// The transaction checks that each assigned worker still exists. The sweeper recovers a worker's tasks only at the moment
+// when a worker leaves, so it would miss an assignment that is created for that worker afterwards.
 void add_assignments(transaction& writes, const queue_setup& setup, const std::vector<assignment>& all) {
   for (auto one = all.rbegin(); one != all.rend(); ++one) {
     writes.check(one->worker);

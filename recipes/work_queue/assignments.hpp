@@ -26,7 +26,8 @@ struct entry_name {
 /// Workers of earlier releases do not follow this rule.
 [[nodiscard]] inline bool is_assignment(const claim_name& own) { return own.serial % 2 == 0; }
 
-/// The tasks that are assigned to one entry of the waiting list. Their names count only the earlier attempts.
+/// The tasks that are assigned to one entry of the waiting list. An assignment is not an attempt yet, so the number of
+/// attempts in each name includes only the earlier ones.
 struct assignment {
   std::string entry;   ///< The entry's path.
   std::string worker;  ///< The path of its owner's znode.
@@ -44,12 +45,13 @@ struct assignment {
 /// Adds the writes that create the assignments and delete their entries.
 void add_assignments(transaction& writes, const queue_setup& setup, const std::vector<assignment>& all);
 
-// A listing of `taken` grows with the tasks that all workers hold. If they hold many, the data of `workers` therefore
-// has a *note* of each worker's latest assignments. A note is only a hint. Accepting fails if the note is wrong, and a
-// worker without a note lists `taken`.
+// Whether assignments should also be recorded as *notes* in the data of `workers`. A worker can find its assignments in a
+// note without listing `taken`, which is expensive if the workers hold many tasks. A note is only a hint. The transaction
+// that accepts the assignments fails if the note is wrong, and a worker without a note lists `taken`.
 
 [[nodiscard]] inline bool needs_notes(std::size_t taken_count) { return taken_count > 100; }
-/// Returns the notes of a round, followed by as many of the other workers' `earlier` notes as fit.
+/// Returns the new data of `workers`: a note for each assignment in `round`, followed by as many of the other workers'
+/// `earlier` notes as fit.
 [[nodiscard]] std::string add_notes(const std::vector<assignment>& round, std::string_view earlier);
 /// Returns the assignments of an entry, if they have a note.
 /// @param worker The name of the owner's znode.

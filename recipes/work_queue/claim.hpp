@@ -14,7 +14,8 @@ struct worker_state {
   explicit worker_state(std::int32_t max_attempts) : failures(max_attempts) {}
 
   std::set<std::string> attended;  ///< The names of the claims that have a machine.
-  std::size_t giving_up = 0;       ///< How many of these claims may already be deleted without a finish.
+  /// How many claims in `attended` are being given up. The server may already have deleted their znodes.
+  std::size_t giving_up = 0;
   failure_record failures;
 };
 
@@ -29,7 +30,8 @@ struct claim_record {
   std::shared_ptr<worker_state> worker = nullptr;
 };
 
-/// Whether a task has reached the application. The handler of take() sets `received`, unless a closing client is first.
+/// Whether a claimed task has reached the application. The stage becomes `received` just before the handler of take() runs.
+/// If the client begins to close before that, the stage becomes `withdrawn`, and the task is put back into the queue.
 enum class handover : std::uint8_t { pending, received, withdrawn };
 
 /// Connects a claimed_task to its machine.
@@ -53,8 +55,9 @@ struct claim_link {
   [[nodiscard]] bool is_with_application() const { return stage == handover::received && !is_unseen; }
 };
 
-/// Starts the machine that holds a claim. Once all such machines of `call` have a lease or have ended, the call is completed,
-/// or submitted again if it got no task. The caller must count the claim in queue_call::granting.
+/// Starts the machine that holds a claim for the take() call `call`. When each of the call's claim machines has got its lease
+/// or has ended, the call completes. If it has got no task by then, it is submitted again. The caller must count the claim in
+/// queue_call::granting.
 /// @param open The result of keep_open() from before the claim was sent.
 void start_claim(const std::shared_ptr<queue_call>& call, claim_record claim, std::shared_ptr<void> open);
 

@@ -58,7 +58,7 @@ void claim_delivery::resolve_claims() {
   fence_off();
   ask_behind(check_exists{first_claim()}, [this](settled<stat_t> found) {
     if (found) return read_tasks(found->czxid, {found->ctime, written_at_});
-    // Retry the read, because a claim that exists needs a machine to finish or release it.
+    // Retry the read after any other error. If the claim does exist, no machine would otherwise ever finish or release it.
     if (!found.is(errc::no_node)) return (void)after(pause_after_rejection, &claim_delivery::resolve_claims);
     claimed_nothing();
     step_done();
@@ -107,7 +107,8 @@ void claim_delivery::read_task(claim_record& one) {
   });
 }
 
-/// Distributes the claims in the order of the calls. If callers have stopped waiting, the surplus is put back.
+/// Hands the claimed tasks to the waiting take() calls, oldest call first. Tasks that are left over because callers have
+/// stopped waiting are put back into the queue.
 void claim_delivery::hand_out() {
   std::erase_if(claims_, [](const claim_record& one) { return one.name.task.id == 0; });
   std::erase_if(waiting_, [](const auto& call) { return call->abandoned; });

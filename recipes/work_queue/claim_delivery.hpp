@@ -9,7 +9,8 @@
 
 namespace zkr::recipes::tasks {
 
-/// Finds out whether a transaction has created its claims, reads their tasks, and hands them to the calls.
+/// The part of a worker that follows up on a transaction that claims tasks. It finds out whether the transaction was applied,
+/// reads the data of the claimed tasks, and hands the tasks to the application's pending take() calls.
 class claim_delivery : public worker_registration {
  protected:
   using worker_registration::worker_registration;

@@ -33,7 +33,8 @@ struct finish_call {
   bool lost_a_reply = false;
 };
 
-/// The message that the client has begun to close. It follows every call that the application has made before.
+/// Tells a claim's machine that the client has begun to close. It arrives after the messages of all earlier application
+/// calls.
 struct client_closes {};
 
 /// Holds one claim until the task is finished or given up. A closing client waits for this machine, because a claim that
@@ -102,7 +103,8 @@ class claim_holder_machine final : public task_machine {
     service_->finishes().add({claim_path_, link_->claim.name.task.id, session_id(), link_->receiver});
   }
 
-  /// Handles the result of a shared_finish. After a rejection, this task is finished alone, which shows whether it was the cause.
+  /// Handles the result of a transaction that finishes several tasks (shared_finish). If the server has rejected it, this
+  /// task is finished in a transaction of its own, which shows whether this task caused the rejection.
   void on_shared(shared_outcome what) {
     if (!finishing_) return;
     if (what == shared_outcome::applied) return finished();
@@ -114,9 +116,10 @@ class claim_holder_machine final : public task_machine {
                [this] { resolve(); });
   }
 
-  /// Finds out whether the finish was applied. While the worker's znode exists, only this machine deletes the claim.
-  /// @param rejection The error of a retry. Its cause may be that the servers have applied the lost attempt in the
-  /// meantime.
+  /// Finds out whether a finish whose reply was lost has been applied. It has if the claim is gone and the worker's znode
+  /// still exists, because no other client deletes the claims of a live worker.
+  /// @param rejection The error of the resent finish, if any. The resent finish also fails if the servers have applied the
+  /// first one in the meantime.
   void resolve(const std::optional<error>& rejection = std::nullopt) {
     finishing_->lost_a_reply = true;
     fence_off();
@@ -148,11 +151,14 @@ class claim_holder_machine final : public task_machine {
       give_task_up();
     } else {
       go_on("held");
-      act(move_grant{claim_path_, claim_path_});  // resumes the checks
+      // Make the lease renewals check the claim's znode again. `suspend_check` had stopped that for the finish, and a move of
+      // the grant to its own path undoes it.
+      act(move_grant{claim_path_, claim_path_});
       if (setup_->is_closed()) on_close();
     }
     auto verdict = is_lost ? call->lost() : as_error_of_writes(why);
-    // The lost attempt may still succeed, because a failed condition can become true again. Only a version check cannot.
+    // An earlier transaction of this finish, whose reply was lost, may still be applied. The condition that has just failed
+    // could be true again by then. Only a failed version check is final.
     if (call->lost_a_reply && !is_lost && verdict.code() != errc::bad_version) {
       may_finish_late_ = true;
       verdict.set_sent(outcome::unknown);
@@ -160,7 +166,8 @@ class claim_holder_machine final : public task_machine {
     answer_later(call, std::move(verdict));
   }
 
-  /// For the caller, `ownership_lost` means that the claim has ended, so a failed `only_while` gets another code.
+  /// Converts the error of the caller's own writes. A failed `only_while` of another grant becomes `bad_version`, because
+  /// `ownership_lost` would tell the caller of finish() that this task's claim has ended.
   [[nodiscard]] error as_error_of_writes(const error& why) const {
     if (why.code() != errc::ownership_lost || why.path() == claim_path_) return why;
     error own(errc::bad_version, "finish", why.path(),
@@ -264,7 +271,8 @@ class claim_listener final : public driver::listener {
   std::shared_ptr<queue_call> call_;
   const std::shared_ptr<claim_link> link_;
   unique_function<void()> release_;
-  std::optional<error> refusal_;  ///< The settings allow no lease, so another claim would not help.
+  /// Set if the client's settings allow no lease. The take() call then fails instead of claiming another task.
+  std::optional<error> refusal_;
 };
 
 const claim_record& seen(claim_link& link) noexcept {

@@ -7,10 +7,11 @@ namespace zkr::recipes::tasks {
 namespace {
 
 constexpr duration probe_interval = std::chrono::seconds(1);
-// A worker leaves retries to other workers for this long per failure, so the worker with the fewest failures takes them first.
+// A worker that keeps failing leaves a retry to other workers for this long per consecutive failure, and then takes it
+// itself. The worker with the fewest failures thus takes the retry first.
 constexpr duration timeout_per_failure = std::chrono::milliseconds(500);
 constexpr std::int64_t most_counted_failures = 10;
-/// The wait for other workers restarts only if the head has had no retry for them for at least this long.
+/// A worker restarts its wait for other workers if the head has had no retry to leave to them for at least this long.
 constexpr duration shortest_break = std::chrono::seconds(1);
 constexpr std::size_t most_remembered_tasks = 20'000;
 
@@ -50,7 +51,8 @@ bool failure_record::waits_for_others(const head& seen, const sighting& others, 
   }
   none_since_.reset();
   if (!quiet_since_) quiet_since_ = now;
-  // A call that does not wait may be the worker's only one, so a worker that has never failed takes the retry immediately.
+  // A try_take() may be the only call that this worker ever makes. If the worker has never failed, that call therefore takes
+  // the retry without first waiting for idle workers.
   const auto least = only_tries && failed_at_ == time_point::min() ? 0 : 1;
   const auto timeout = timeout_per_failure * std::clamp<std::int64_t>(failures_, least, most_counted_failures);
   return others.others_hold_claims || now - *quiet_since_ < timeout;

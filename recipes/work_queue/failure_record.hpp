@@ -13,7 +13,7 @@ namespace zkr::recipes::tasks {
 /// rules. It does no I/O, and only the client's inner strand uses it.
 class failure_record {
  public:
-  /// What a worker has read about the others, together with the head.
+  /// The activity of other workers, as this worker has seen it in its read of the queue's head and tail.
   struct sighting {
     bool others_hold_claims = false;
     std::int64_t tasks_gone = 0;  ///< How many tasks were ever finished or discarded.

@@ -30,7 +30,8 @@ void head_claims::look(bool watch) {
   read_end(1, watch, &head_claims::on_ends);
 }
 
-/// Checks whether the waiting list is long. The read is batched with its neighbours into one request.
+/// Reads the number of idle workers, and sets `is_crowded_`. The client combines this read with the adjacent reads in one
+/// request.
 void head_claims::check_waiting_list() {
   ask(read_node{.path = at().idle, .is_small = true}, [this](settled<node> waiting_list) {
     is_crowded_ = waiting_list && std::cmp_greater_equal(waiting_list->stat.num_children, crowd);
@@ -81,7 +82,8 @@ void head_claims::on_ends(settled<node> tail_node) {
       [this, ends = seen_](settled<stat_t> workers) { take_from(ends, workers && workers->num_children > 1); });
 }
 
-/// Warns before a directory's sequence counter overflows. It counts the children ever created; `cversion` also counts deletions.
+/// Warns before a directory's sequence counter overflows. The counter is the number of children ever created. The stat's
+/// `cversion` counts creations and deletions, so the counter is (cversion + num_children) / 2.
 void head_claims::warn_of_counter(const std::string& directory, const stat_t& stat) {
   const auto created = (static_cast<std::uint32_t>(stat.cversion) + static_cast<std::uint32_t>(stat.num_children)) / 2;
   if (created < std::uint32_t{INT32_MAX} / 10 * 9 || std::exchange(has_warned_of_counter_, true)) return;
@@ -128,7 +130,9 @@ void head_claims::on_nothing_ready(bool defers) {
   constexpr duration poll_interval = std::chrono::milliseconds(250);
   waiting_list_.clear();  // It will be stale when a task arrives.
   note_room();
-  if (defers) leave_waiting_list();  // As the first waiter, this worker would keep the others from the retries.
+  // Only the first worker in the waiting list watches the head. If this worker leaves the retries to others, it has to leave
+  // the list, so that the next worker sees them.
+  if (defers) leave_waiting_list();
   if (defers && !std::exchange(defers_retries_, true)) {
     after(poll_interval, [this] {
       defers_retries_ = false;
@@ -140,7 +144,7 @@ void head_claims::on_nothing_ready(bool defers) {
     call->waits || !call->in_flight || !call->has_swept ? waiting_.push_back(call) : call->done({});
     if (!call->waits && !std::exchange(call->has_swept, true)) trying = call;
   }
-  if (trying) {  // A caller that does not wait needs a sweep now, because it may exit before the sweeper has run.
+  if (trying) {  // Run the sweeper's steps now for a try_take(), whose process may exit before they run.
     *is_sweeping_ = true;
     sweep([is_sweeping = is_sweeping_, trying](const result<void>&) {
       *is_sweeping = false;
@@ -152,7 +156,8 @@ void head_claims::on_nothing_ready(bool defers) {
 
 // ---- claiming ----
 
-/// Sends the claims. The transaction deletes this worker's entry in `idle`, so it fails if another worker has served that entry.
+/// Sends the transaction that creates the claims. It also deletes this worker's entry in the waiting list `idle`. It thus
+/// fails if another worker has meanwhile assigned tasks to that entry, which deletes the entry too.
 void head_claims::claim(queue_ends advanced) {
   go_on("claiming");
   saw_nothing_ = false;
@@ -160,7 +165,8 @@ void head_claims::claim(queue_ends advanced) {
   if (may_serve)
     assigned_ = assign_tasks(*setup_, waiting_list_, position_, advanced.first, advanced.end, claim_count());
   transaction writes;
-  // The worker's znode predates the read of the head, so this proves that the queue was not recreated.
+  // The worker's znode was created before the head was read. If it still exists, the queue has not been recreated since that
+  // read.
   writes.check(worker_path());
   const auto head_result = set_at(writes, at().taken, advanced.first.text(), advanced.version);
   create_claims(writes);
@@ -179,7 +185,8 @@ void head_claims::claim(queue_ends advanced) {
                known_.reset();
                resolve_claims();
              });
-  // Read many tasks ahead only without a competitor, which could make the claim fail.
+  // Read the tasks' data without waiting for the transaction's reply. For several tasks, skip that if another worker competes
+  // for the head, because the transaction may then fail and waste the reads.
   read_ahead(claim_count() == 1 || !has_competitor_ ? claim_count() : 0,
              [this, serves_waiters](const error& why) { on_claim_failed(why, serves_waiters); });
 }
@@ -189,10 +196,11 @@ bool head_claims::serve_waiters(transaction& writes) const {
   const auto before = writes.operations().size();
   add_assignments(writes, *setup_, assigned_);
   if (!assigned_.empty() && needs_notes(taken_count_)) writes.set(at().workers, add_notes(assigned_, notes_));
-  // The first waiter has stalled. If it is alive, it finds its entry gone and joins again.
+  // The first worker in the waiting list has stalled, so delete its entry. If that worker is alive, it joins the list again.
   if (turn_ == turn::late && !waiting_list_.empty() && position_ != 0)
     writes.remove(at().idle + '/' + waiting_list_.front());
-  // Write our entry before its deletion. That event tells the next worker that it is first, without a listing of the waiting list.
+  // Write our entry just before the transaction deletes it. The next worker watches the entry, and learns from the data
+  // change that it is now first, without listing the waiting list.
   if (turn_ == turn::first && assigned_.empty() && is_crowded_) writes.set(entry_, {});
   return writes.operations().size() != before;
 }
@@ -206,10 +214,11 @@ void head_claims::on_claim_failed(const error& why, bool served_waiters) {
     go_on("backing_off");
     return back_off(turn_ == turn::first ? 0 : ++conflicts_);
   }
-  serves_alone_ = served_waiters;  // The entry of another worker may be the reason.
+  // A write for another waiting worker may have caused the error. In that case, retry with our own claims only.
+  serves_alone_ = served_waiters;
   if (why.code() != errc::no_node && !serves_alone_) return on_rejected(why);
   if (why.code() == errc::no_node && why.path() == entry_) turn_ = turn::gone;
-  if (why.code() == errc::no_node && why.failed_operation() == 0U) forget_worker();  // Another client has deleted it.
+  if (why.code() == errc::no_node && why.failed_operation() == 0U) forget_worker();  // Our znode in `workers` is gone.
   step_done();
 }
 

@@ -46,7 +46,9 @@ class head_claims : public claim_delivery {
   std::size_t taken_count_ = 0;  ///< The number of children of `taken`, as last seen.
   bool saw_nothing_ = false;     ///< No task was ready, and no watch has fired since.
   bool is_crowded_ = false;
-  bool was_promoted_ = false;  ///< The predecessor's write made this worker the first waiter, without a listing.
+  /// This worker has learned that it is first from a write to its predecessor's entry, and has not listed the waiting list
+  /// since.
+  bool was_promoted_ = false;
 
  private:
   void check_waiting_list();
@@ -63,8 +65,9 @@ class head_claims : public claim_delivery {
 
   std::uint64_t read_on_ = 0;  // The connection on which the head and the tail were read.
   result<node> head_ = error(errc::no_node);
-  std::string notes_;                 // The data of `workers`; see add_notes().
-  std::optional<queue_ends> known_;   // The head as this worker's latest claim has left it, and the tail before that.
+  std::string notes_;  // The data of `workers`; see add_notes().
+  // The head as this worker's latest claim wrote it, and the tail as read before that claim.
+  std::optional<queue_ends> known_;
   std::array<bool, 2> watches_ = {};  // Whether the head and the tail have a watch.
   int conflicts_ = 0;
   // A sweep is running for calls that do not wait.

@@ -132,7 +132,9 @@ class dead_letter_removal final : public task_machine {
   [[nodiscard]] std::size_t count() const { return 1 + followers_.size(); }
 
  private:
-  /// A task that fails again gets a dead letter with the same name, so each attempt first compares the czxid.
+  /// Checks the dead letter before each attempt to remove it. After a lost reply, our retry may have been applied and the
+  /// task may have failed again, which creates a dead letter of the same name. Its different czxid keeps us from removing it
+  /// too.
   void begin() override {
     if (delayed_) return end_delay(*delayed_);
     enter("reading");
@@ -239,8 +241,9 @@ class dead_letter_removal final : public task_machine {
   void conclude_gone() {
     auto why = own_error(errc::no_node, "task " + std::to_string(id_) + " is not a dead letter of this queue");
     if (!in_doubt_) return fail(std::move(why));
-    // Check the task, since another client may have discarded it instead of retrying it, or the reverse. A retried task that
-    // is gone may also have been finished already.
+    // The dead letter is gone after a lost reply, but another client may have removed it with the opposite action. Check the
+    // task's znode, which a retry keeps and a discard deletes. If it is gone after our retry, the outcome is unknown, because
+    // a worker may already have finished the task.
     ask(check_exists{at().task(id_)}, [this, why](settled<stat_t> task) {
       if (!task && !task.is(errc::no_node)) return fail(interruption(task.error().code()));
       const bool retries = fate_ == dead_letter_fate::retry;

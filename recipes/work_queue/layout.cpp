@@ -37,7 +37,8 @@ layout::layout(const std::string& root)
       offers(root + "/offers") {}
 
 std::vector<std::string> in_waiting_order(std::vector<std::string> names) {
-  // Earlier releases compare what follows the first hyphen. Only an offer has a hyphen before its last dot.
+  // Sort by the sequence number. In `workers` and `idle` it follows the first hyphen, where earlier releases look for it too.
+  // A name in `offers` begins with a UUID that has hyphens of its own, so the search starts after the name's last dot.
   const auto rank = [](std::string_view name) {
     const auto fields = name.substr(name.rfind('.') + 1);
     return std::pair(fields.substr(worker_key(fields).size()), name);
@@ -171,8 +172,8 @@ void parse_dead_letter(std::string_view text, zkr::dead_letter& into) {
 namespace zkr::recipes {
 namespace {
 
-/// Whether the znodes may belong to a work queue. Other applications use the same names, so the data of the head and the tail
-/// decides. If neither is readable, the result is true.
+/// Whether the znodes at `at` may belong to a work queue. Other applications use the same names, so the function checks the
+/// data of `tasks` (the tail) and `taken` (the head). It returns true if both exist but neither is readable.
 bool is_queue_at(const tasks::layout& at, const znode_facts& facts) {
   const auto* const tail = facts.get(at.tasks);
   const auto* const head = facts.get(at.taken);

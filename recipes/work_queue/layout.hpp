@@ -31,7 +31,7 @@ struct layout {
   [[nodiscard]] transaction creation(std::size_t capacity, const acl_list& acl) const;
 
   std::string tasks, taken, later, dead, workers, idle, producers;
-  std::string offers;  ///< It exists once producers have competed.
+  std::string offers;  ///< The waiting list of producers. It is created when producers first compete.
 };
 
 /// The data of `tasks`.
@@ -85,8 +85,8 @@ struct delay_name {
 [[nodiscard]] inline std::string_view worker_key(std::string_view name) { return name.substr(0, name.find('-')); }
 /// Sorts the children of `workers`, `idle` or `offers`. Any order is safe, so an exhausted sequence counter does no harm.
 [[nodiscard]] std::vector<std::string> in_waiting_order(std::vector<std::string> names);
-/// Returns the numbers in a text. A caller validates the rest by formatting its result and comparing that with the
-/// text.
+/// Returns the numbers in a text, and ignores the other characters. A parser that uses this function validates the text by
+/// formatting the parsed value again and comparing the two.
 [[nodiscard]] std::vector<std::int64_t> numbers_in(std::string_view text);
 /// Parses a whole string as a number that is not negative.
 [[nodiscard]] std::optional<std::int64_t> parse_number(std::string_view text);

@@ -35,19 +35,21 @@ struct offer_name {
 /// and use the waiting list.
 [[nodiscard]] transaction permission_probe(const queue_setup& setup);
 
-/// An offer that a producer is about to serve.
+/// An *offer*: a batch of tasks that its producer has left in the waiting list, and that this producer is about to store.
 struct offer {
   std::string path;
   offer_name name;
   std::optional<std::string> data = {};  ///< Unset if the znode is gone, and empty if it cannot be read.
 };
 
-/// Returns the offers that the producer at `position` stores in one transaction. The first is that of its predecessor, which
-/// may be paused. Older offers are left out, because they are the most likely to be withdrawn meanwhile.
+/// Returns the offers that the producer at `position` in the waiting list stores in one transaction. They begin with the
+/// offer just ahead of its own, whose producer may be paused. Older offers are left out, because they are the most likely to
+/// be withdrawn meanwhile, which would fail the transaction.
 [[nodiscard]] std::vector<offer> choose_offers(const queue_setup& setup, const std::vector<std::string>& waiting_list,
                                                std::size_t position, std::uint32_t kind);
 
-/// The znode `tasks`. While its version stays the same, the number of tasks can only fall.
+/// The queue's tail (the znode `tasks`) as last read or written. Every put raises its version, so while the version is
+/// unchanged, the queue holds at most `stored` tasks.
 struct known_tail {
   std::int64_t next = 0;
   std::int32_t version = 0;

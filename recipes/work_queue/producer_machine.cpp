@@ -18,7 +18,8 @@ class producer_machine final : public waiting_list_machine {
 
  private:
   static constexpr duration quota_lifetime = std::chrono::seconds(10);
-  /// A producer that needs no read for its puts checks the waiting list after this many of them.
+  /// A producer without competitors puts tasks without reading the tail. It still checks for waiting producers after this
+  /// many puts.
   static constexpr std::int32_t puts_per_check = 8;
 
   void serve() override {
@@ -44,8 +45,8 @@ class producer_machine final : public waiting_list_machine {
     const auto why = own_error(errc::session_lost, "the session ended while the put was waiting for its answer");
     for (const auto& call : std::exchange(batch_, {})) call->done(why);
   }
-  // Make the next put start with a read. That waits for the connection, so the queued calls have a known outcome even
-  // if the session expires.
+  // Make the next put start with a read instead of a write. The read waits for the reconnect, so no write is sent meanwhile.
+  // If the session expires instead, the queued puts are known not to have been applied.
   void on_suspended() override {
     tail_.reset();
     is_crowded_ = false;
@@ -83,8 +84,8 @@ class producer_machine final : public waiting_list_machine {
     }
   }
 
-  /// Looks for a missing directory, without which no worker can empty the queue. One transaction creates all directories, so
-  /// the tail is read first.
+  /// Looks for a missing directory, without which no worker can empty the queue. `tasks` is read first. One transaction
+  /// creates all directories, so if `tasks` exists, a directory that is missing afterwards has been deleted.
   void look_for_damage() {
     missing_.clear();
     const auto has_tail = std::make_shared<bool>(false);
@@ -105,8 +106,8 @@ class producer_machine final : public waiting_list_machine {
     step_done();
   }
 
-  /// Creates this producer's marker znode in `producers`, before the tail is read. While the marker exists, the tail that was
-  /// read cannot belong to a recreated queue.
+  /// Creates this producer's marker znode in `producers`, before the tail is read. Each put checks the marker, so the put
+  /// fails if the queue has been deleted and recreated since the tail was read.
   void create_marker() {
     kind_.reset();
     marker_path_ = at().marker(uuid());
@@ -137,7 +138,8 @@ class producer_machine final : public waiting_list_machine {
     read_usage(*end);
   }
 
-  /// Reads the quota's usage after the tail. A put that the usage misses has changed the tail's version, so our write would fail.
+  /// Reads the quota's usage, after the tail was read. If another producer's put is too recent to show in the usage, that put
+  /// has also changed the tail's version, so our transaction fails instead of exceeding the quota.
   void read_usage(const known_tail& end) {
     const auto of_workers = std::make_shared<std::int64_t>(0);
     const auto count = [of_workers](settled<stat_t> found) { *of_workers += found ? found->num_children : 0; };
@@ -222,7 +224,8 @@ class producer_machine final : public waiting_list_machine {
     if (results) {
       marker_ = results->back().stat;
       repaired_ = false;
-      if (std::exchange(conflicts_, 0) == 0) tail_ = next;  // Competing puts would make it stale too often.
+      // Remember the tail for the next put, unless other producers compete, whose puts would usually outdate it.
+      if (std::exchange(conflicts_, 0) == 0) tail_ = next;
       return answer_batch({});
     }
     const auto& why = results.error();
@@ -254,7 +257,8 @@ class producer_machine final : public waiting_list_machine {
     });
   }
 
-  /// Whether to post an offer instead of appending. An offer would use up the part of a hard quota that is kept for the workers.
+  /// Whether to leave the batch in the waiting list for another producer to store (an offer), instead of appending it
+  /// directly. Not under a hard quota, because the offer's znode would use up room that is kept for the workers.
   [[nodiscard]] bool wants_waiting_list() const {
     const auto& next = *waiting_.front();
     return is_crowded_ && !must_append_ && !quota_.is_hard() && now() >= waiting_list_opens_ &&
@@ -265,7 +269,8 @@ class producer_machine final : public waiting_list_machine {
     return offer_kind(*acl_digest_, options().capacity, end.acl_version);
   }
 
-  /// Proves that this producer may put tasks, before it posts an offer. Other producers store offers with their own permissions.
+  /// Checks that this producer has the permission to put tasks, before it posts an offer. Another producer stores the offer
+  /// with its own permissions, so an offer could otherwise bypass the ACL.
   void prepare_waiting_list(const known_tail& end) {
     read_own_acl();
     send_write(create_node{at().offers, {}, mode(create_mode::persistent)},
@@ -285,7 +290,8 @@ class producer_machine final : public waiting_list_machine {
                });
   }
 
-  /// The scheme `auth` means different users in each client, so the resolved ACL is read from the marker.
+  /// Computes the digest of the ACL that this producer gives its tasks. The scheme `auth` stands for different users in each
+  /// client, so the ACL as the server has expanded it is then read from our marker znode.
   void read_own_acl() {
     const auto acl = zkr::detail::acl_or_default(setup_->client, options().acl);
     if (std::none_of(acl.begin(), acl.end(), [](const acl_entry& one) { return one.scheme == "auth"; })) {
@@ -298,7 +304,7 @@ class producer_machine final : public waiting_list_machine {
   }
 
   void post(known_tail end) {
-    end.next = 0;  // The IDs are relative until the first one is read from the marker.
+    end.next = 0;  // Number the tasks from 0. The real first ID is added when it is read from our marker znode.
     offer_name name{std::string(node_name(marker_path_)), version_after(marker_->version), fill_batch(end), 0, *kind_};
     for (const auto& call : batch_) name.bytes += data_bytes(*call);
     tail_.reset();
@@ -398,7 +404,8 @@ class producer_machine final : public waiting_list_machine {
       return withdraw();
     }
     transaction writes;
-    // The marker predates the read of the tail, so this proves that the queue was not recreated.
+    // Our marker znode was created before the tail was read. If it still exists, the queue has not been recreated since that
+    // read.
     writes.check(marker_path_);
     add_offers(writes, *setup_, offers, *end);
     send_write(
@@ -440,7 +447,7 @@ class producer_machine final : public waiting_list_machine {
 
   bool is_crowded_ = false;
   bool must_append_ = false;
-  // The waiting list is avoided until then, after the servers have rejected its use.
+  // After the servers have rejected this producer's use of the waiting list, it posts no offer before this time.
   time_point waiting_list_opens_ = time_point::min();
   std::optional<std::uint32_t> kind_;  // Set once this producer has shown its permissions.
   // The acl_digest() of this producer's znodes, or 0 until it is known. The client's executor may set it.

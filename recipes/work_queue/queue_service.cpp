@@ -42,7 +42,8 @@ class inbox_listener final : public driver::listener {
       : inbox_(std::move(inbox)), why_(errc::closed, recipe, path) {}
   inbox_listener(const inbox_listener&) = delete;
   inbox_listener& operator=(const inbox_listener&) = delete;
-  /// A simulation that ends drops its machines unfinished. The calls own their service, and so their inbox.
+  /// Fails the remaining calls if the machine is destroyed unfinished, as at the end of a simulation. The calls would
+  /// otherwise leak, because they own the queue_service, which owns the inbox that holds them.
   ~inbox_listener() override {
     if (!is_finished_) close_inbox();
   }
@@ -105,7 +106,7 @@ void shared_finish::send() {
 }
 
 void queue_call::put_tasks_back() {
-  std::exchange(tasks, {}).clear();  // they were never received
+  std::exchange(tasks, {}).clear();  // The application never received these tasks, so destroying them puts them back.
 }
 
 result<std::vector<claimed_task>> queue_call::receive_tasks() {

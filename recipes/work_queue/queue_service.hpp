@@ -121,8 +121,8 @@ class serving_machine : public task_machine {
 [[nodiscard]] std::unique_ptr<settled_machine> make_worker(std::shared_ptr<const queue_setup> setup,
                                                            std::shared_ptr<call_inbox> inbox);
 
-/// Runs a queue's producer and worker, each from its first call. The work_queue objects, their pending calls and their claims
-/// share ownership, so the worker's znode outlasts all of its claims.
+/// Runs a queue's producer machine from the first put, and its worker machine from the first take. The work_queue objects,
+/// their pending calls and their claims share ownership of this object, so the worker's znode outlasts all of its claims.
 class queue_service {
  public:
   explicit queue_service(std::shared_ptr<const queue_setup> setup) : setup_(std::move(setup)) {}

@@ -8,8 +8,8 @@
 namespace zkr::recipes::tasks {
 namespace {
 
-/// Returns assigned tasks to the head if their worker does not accept them. It does not leave that to the sweeper, which may
-/// run in the paused worker.
+/// Returns assigned tasks to the head if their worker does not accept them, for example because it is paused. The sweeper
+/// cannot be relied on for this, because it may run in that same paused worker.
 class recall_machine final : public task_machine {
  public:
   recall_machine(std::shared_ptr<const queue_setup> setup, std::string worker_path, std::int64_t session,
@@ -20,7 +20,8 @@ class recall_machine final : public task_machine {
         open_(std::move(open)) {}
 
  private:
-  /// The reads of one check share a request, so a busy worker sends one per interval.
+  /// The time between two checks. The reads of a check share one request, so even a busy worker adds only one request per
+  /// interval.
   static constexpr duration check_interval = std::chrono::seconds(1);
 
   void begin() override { session_id() == session_ ? allow_time() : end(); }
@@ -60,11 +61,11 @@ class recall_machine final : public task_machine {
     });
   }
 
-  /// Returns the tasks to the head and deletes their assignments. A worker that accepts them deletes them too, so only one
-  /// succeeds.
+  /// Returns the tasks to the head, and deletes their assignment znodes. The assigned worker's transaction that accepts the
+  /// tasks deletes the same znodes, so only one of the two transactions succeeds.
   void write_head(head longer, std::int32_t version) {
     transaction writes;
-    writes.check(worker_path_);  // A recreated queue can have the same names and versions.
+    writes.check(worker_path_);  // Fails in a recreated queue, whose znodes can have the same names and versions.
     std::ptrdiff_t entries = 0;
     for (const auto& tasks : overdue_) {
       if (entries != 0 && (writes.operations().size() + tasks.size()) * setup_->remove_bytes > most_shared_bytes) break;

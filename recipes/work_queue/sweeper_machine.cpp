@@ -26,7 +26,7 @@ class sweeper_machine final : public task_machine {
  private:
   static constexpr std::size_t most_orphans_at_once = 100;
   static constexpr duration clock_lifetime = std::chrono::seconds(1);
-  /// The tolerated error of a due time, and the error from which a clock is reported as wrong.
+  /// A due time may be off by `slack_ms`. A clock that is off by `reported_ms` or more is reported as wrong.
   static constexpr std::int64_t slack_ms = 1'000;
   static constexpr std::int64_t reported_ms = 10'000;
   // The pause between two listings of `later` grows with their size, which bounds their share of the server's work.
@@ -224,7 +224,8 @@ class sweeper_machine final : public task_machine {
     date_tasks();
   }
 
-  /// Returns true if a task has longer to wait than this worker would have made it wait.
+  /// Whether a delayed task's due time is further ahead than this worker's own retry delay explains, which hints at a wrong
+  /// clock.
   [[nodiscard]] bool seems_late(const delay_name& task) const {
     return task.due_ms - leader_ms() >
            delay_after(task.task.attempts, options()) / std::chrono::milliseconds(1) + slack_ms;
@@ -256,7 +257,7 @@ class sweeper_machine final : public task_machine {
   /// age is unknown, and the task is due now.
   void date_late_task(const delay_name& task, const node& found) {
     const auto in_ms = [](duration span) -> std::int64_t { return span / std::chrono::milliseconds(1); };
-    const auto stored = parse_number(found.data);  // earlier releases store none
+    const auto stored = parse_number(found.data);  // The delay in milliseconds. Earlier releases do not store it.
     const auto delay_ms = std::min(stored.value_or(in_ms(options().max_retry_delay)), in_ms(longest_delay));
     const auto created_ms = found.stat.ctime;
     add_delayed(task, created_ms > leader_ms() + slack_ms ? 0 : std::min(task.due_ms, created_ms + delay_ms));
@@ -264,7 +265,8 @@ class sweeper_machine final : public task_machine {
     if (ahead_ms >= reported_ms && !std::exchange(has_named_clock_, true)) name_wrong_clock(task, ahead_ms);
   }
 
-  /// Reports a wrong clock of the ZooKeeper leader. This host's clock decides whether it is wrong now, or was when the task failed.
+  /// Reports that the ZooKeeper leader's clock has gone back since the task was delayed. A comparison with this host's clock
+  /// decides whether the message calls the leader's clock behind now, or ahead at that time.
   void name_wrong_clock(const delay_name& task, std::int64_t ahead_ms) {
     const auto host_ahead_ms = wall_clock_now(setup_->client).time_since_epoch().count() - leader_ms();
     const auto seconds = [](std::int64_t ms) { return std::to_string((ms + 500) / 1000) + " s"; };
@@ -305,7 +307,7 @@ class sweeper_machine final : public task_machine {
         return watch ? step_done() : promote(true);
       }
       transaction writes;
-      writes.check(worker_path_);  // A recreated queue can have the same names and versions.
+      writes.check(worker_path_);  // Fails in a recreated queue, whose znodes can have the same names and versions.
       std::size_t count = 0;
       const auto most = most_sharing(setup_->remove_bytes, head::most_retries - next->retries.size());
       for (; count < std::min(delayed_.size(), most) && delayed_[count].due <= now(); ++count) {

@@ -43,7 +43,8 @@ void task_machine::on_failure_written(const failed_claim& one, const on_failure_
   then({}, true);
 }
 
-// The path is the directory's, so that the limit on printed errors applies to all dead letters of a queue together.
+// The error names the directory `dead` instead of the dead letter. Printed errors are limited per path, so all dead letters
+// of a queue then share one limit.
 void task_machine::report_dead_letter(const task_ref& task) {
   report(error(errc::cancelled, recipe, at().dead,
                "task " + std::to_string(task.id) + " has become a dead letter in attempt " +
@@ -57,8 +58,9 @@ void task_machine::report_if_dead_letter(const task_ref& task, const std::functi
   });
 }
 
-// A server checks each create against the quota usage from before the transaction, so an earlier transaction has to
-// delete the claim.
+// Deletes the claim and adds its task to the head's retries, which needs no new znode. A later transaction then moves the
+// task to `later` or `dead`. One transaction cannot do both at a full quota, because the server checks a create against the
+// usage from before the transaction.
 void task_machine::return_to_head(const failed_claim& one, const on_failure_stored& then) {
   ask(read_node{at().taken}, [this, one, then, read_on = connection()](settled<node> found) {
     if (!is_still_on(read_on)) return return_to_head(one, then);

@@ -64,14 +64,15 @@ class task_machine : public settled_machine {
   void store_failure(const failed_claim& one, const on_failure_stored& then, bool with_data = true);
   /// Reports that this client has made a task a dead letter.
   void report_dead_letter(const task_ref& task);
-  /// Calls report_dead_letter() if the dead letter exists. Use it when a write finds its claim gone, which an earlier
-  /// attempt with a lost reply may have caused.
+  /// Calls report_dead_letter() if the dead letter exists. Use it when a write fails because the claim is gone. An earlier
+  /// copy of that write, whose reply was lost, may have deleted the claim and created the dead letter.
   void report_if_dead_letter(const task_ref& task, const std::function<void()>& then);
 
   /// Identifies the current connection, or returns 0 if there is none.
   [[nodiscard]] std::uint64_t connection() const;
-  /// Whether the client is still on the connection `number`. After a reconnect, the servers may have been restored from a
-  /// backup, and the head can have other data at the version that was read.
+  /// Whether the client is still on the connection `number`. A head that was read on an earlier connection must not be
+  /// written back. The servers may have been restored from a backup since, and the head can then have other data at the same
+  /// version.
   [[nodiscard]] bool is_still_on(std::uint64_t number) const { return number != 0 && number == connection(); }
 
   /// The error for a znode that is missing or has unexpected data.

@@ -7,7 +7,8 @@
 
 namespace zkr::recipes::tasks {
 
-// The write is not retried. A second entry with this prefix could be served without its owner noticing.
+// The create is not retried after a lost reply. A retry could create a second entry with this prefix, and another client
+// could serve that entry without this machine noticing.
 void waiting_list_machine::join_waiting_list(new_entry entry, const std::function<void(const error&)>& on_rejected) {
   busy_ = is_joining_ = true;
   entry_ = std::move(entry.prefix);
@@ -39,7 +40,7 @@ void waiting_list_machine::on_waiting_list(settled<child_list> found) {
   if (found) {
     waiting_list_ = in_waiting_order(found->names);
   } else if (!found.is(errc::no_node)) {
-    // Only a listing shows our sequence number.
+    // If `own` still lacks its sequence number, retry the listing, which is the only way to learn that number.
     if (own.ends_with('-')) return (void)after(pause_after_rejection, &waiting_list_machine::read_waiting_list);
     waiting_list_ = {own};
   }
@@ -90,7 +91,8 @@ void waiting_list_machine::on_stall_timeout() {
   change_turn(turn::late);
 }
 
-// A transaction deletes entries from back to front, so this watch fires before the watch on the predecessor. That saves a listing.
+// A transaction that serves several entries deletes them from back to front. The watch on our own entry thus fires before the
+// watch on our predecessor, and the machine learns that it was served without listing the waiting list.
 void waiting_list_machine::watch_entry() {
   if (std::exchange(watches_entry_, true)) return;
   ask(

@@ -39,8 +39,8 @@ class waiting_list_machine : public serving_machine {
   void watch_entry();
   /// Forgets the entry without deleting it, and returns its path.
   std::string forget_entry();
-  /// Reads an entry that another client has deleted, so that our client stops counting it towards `max_ephemeral_bytes`. Call
-  /// this function next to other reads, so that they share one request.
+  /// Reads our entry after another client has deleted it. Our client learns from the reply that the znode is gone, and stops
+  /// counting it towards `max_ephemeral_bytes`. Call this function next to other reads, so that they share one request.
   void confirm_deletion(const std::string& entry);
 
   static constexpr duration min_stall_timeout = std::chrono::milliseconds(500);

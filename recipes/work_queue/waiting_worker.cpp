@@ -28,14 +28,15 @@ void waiting_worker::join_idle() {
 
 // ---- waiting ----
 
-/// In an empty queue, the timeout is random and grows with the position, so a waiting list of any length makes a few reads per
-/// second.
+/// Returns how long to wait before checking whether the waiting list has stalled. In an empty queue, the time is random and
+/// grows with our position, so that all idle workers together make only a few reads per second.
 duration waiting_worker::stall_timeout() const {
   if (expects_tasks_) return waiting_list_machine::stall_timeout();
   return min_stall_timeout + std::chrono::milliseconds(random_number(setup_->client) % (1000 * position_ + 1));
 }
 
-/// Reads the head and the tail. The first waiter may be paused or dead, and no other worker watches them.
+/// Reads the head and the tail, to see whether ready tasks are left lying. Only the first worker in the waiting list watches
+/// these znodes, and that worker may be paused or dead.
 void waiting_worker::on_stall_timeout() {
   const auto first = std::make_shared<std::optional<head>>();
   ask(read_node{at().taken}, [first](settled<node> found) {
@@ -48,8 +49,8 @@ void waiting_worker::on_stall_timeout() {
   });
 }
 
-/// The waiting list has stalled if a task that was ready at the previous read is still ready. If `ends` could not be read, the
-/// worker also takes over, and look() then finds the cause.
+/// Lets this worker serve the waiting list if the list has stalled, which means that a task that was ready at the previous
+/// read is still ready. The same happens if the head or the tail could not be read, and look() then finds the error.
 void waiting_worker::on_probed(const std::optional<queue_ends>& ends) {
   const auto was_ready = [this](const task_ref& retry) { return std::ranges::count(seen_.first.retries, retry) != 0; };
   if (!ends || ends->first.next < std::min(seen_.end, ends->end) ||
@@ -107,7 +108,8 @@ void waiting_worker::on_collected(std::vector<claim_name> own) {
   step_done();
 }
 
-/// Replaces assignments by claims. The first claim provides the fencing token, and shows whether a retried transaction was applied.
+/// Replaces this worker's assignments by claims, in one transaction. The first claim's czxid is the fencing token. If the
+/// transaction is resent after a lost reply, the existence of that claim shows whether it was applied.
 void waiting_worker::accept(const std::vector<claim_name>& own) {
   go_on("accepting");
   plan_claims();

@@ -59,7 +59,8 @@ void begin_call(const service_ptr& service, const std::shared_ptr<queue_call>& c
     if (verdict) return done(verdict);
     auto why = verdict.error();
     if (why.path().empty()) why = error(why.code(), recipe, call->service->setup()->options.path, why.detail());
-    // If the session ends before a claim is put back, the task loses an attempt.
+    // A take that has sent a claim has an unknown outcome. Its tasks are put back, but if the session ends before that, each
+    // of them uses up an attempt.
     const bool may_have_written = call->takes() ? call->claims_sent != 0 : call->in_flight;
     if (verdict.error().outcome() == outcome::unknown || may_have_written) why.set_sent(outcome::unknown);
     call->abandoned = true;
@@ -172,7 +173,7 @@ class finish_in_background {
       : client_(client), task_(std::move(task)) {
     const auto done = [this](const result<void>& verdict) { on_finished(verdict); };
     zkr::detail::start_here(
-        [&] { begin_finish(client_, task_, link, {}, done, wait); });  // It precedes the next claim.
+        [&] { begin_finish(client_, task_, link, {}, done, wait); });  // Sends the finish before the next claim.
   }
   finish_in_background(const finish_in_background&) = delete;
   finish_in_background& operator=(const finish_in_background&) = delete;
@@ -256,8 +257,8 @@ result<void> work_queue::run(work_function<claimed_task> work, call_options wait
     if (!task->held()) continue;
     const auto end = recipes::call_work(client, work, *task);
     if (!task->held()) continue;
-    // If the function has called finish() itself, do not finish the task here without its writes. A pending finish() takes
-    // precedence.
+    // The work function has called finish() itself, but the task is still held. Finishing it here would omit the function's
+    // writes, so fail the attempt instead. If the function's finish() is still pending, it takes precedence over this fail().
     if (task->link_->was_finish_called) {
       const bool says_why = end.thrown || end.said == work_outcome::stopped;
       const bool is_shutdown = says_why && loop.ended() && loop.outcome_of(end, *task) == work_outcome::stopped;

@@ -109,8 +109,9 @@ void worker_registration::follow(const std::vector<assignment>& made) {
 
 // ---- strays ----
 
-/// Gives up the *strays*: this worker's entries, assignments and claims that it does not use. No other client does that
-/// for a live worker. A restored backup can contain strays, and an entry can be served just before it is withdrawn.
+/// Deletes this worker's *strays*: its waiting-list entries, assignments and claims that exist on the server but that it does
+/// not use. Their tasks return to the queue. No other client cleans up after a live worker. Strays come from a restored
+/// backup, or from tasks that were assigned to an entry just before the worker withdrew it.
 void worker_registration::clear_strays() {
   begin_step("clearing");
   ask(list_children{at().idle}, [this](settled<child_list> waiting_list) {
@@ -145,7 +146,8 @@ std::vector<claim_name> worker_registration::own_names(settled<child_list> taken
   return own;
 }
 
-/// An unused claim's name already counts the current attempt, whereas an assignment's name does not.
+/// Neither case may cost an attempt. A claim's name already counts the current attempt, so `put_back` subtracts it. An
+/// assignment's name does not count it, so `retry` keeps the number.
 void worker_registration::give_up(const claim_name& unused) {
   end_attempt(
       {unused, {is_assignment(unused) ? after_failure::retry : after_failure::put_back, {}, false}, 0, worker_path_});

@@ -56,7 +56,7 @@ class worker_registration : public waiting_list_machine {
 
   const std::shared_ptr<worker_state> shared_ = std::make_shared<worker_state>(options().max_attempts);
   std::uint64_t entry_serial_ = 0;
-  /// Keeps the worker and its session alive until the step ends.
+  /// Keeps the worker's machine running, and delays the client's close(), until the current step ends.
   struct {
     std::shared_ptr<queue_service> service;
     std::shared_ptr<void> open;

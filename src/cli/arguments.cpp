@@ -147,7 +147,8 @@ std::optional<unknown_word> find_unknown_word(const CLI::App& app, const std::ve
 }
 
 void accept_trailing_slashes(CLI::App& app) {
-  // `find` and `grep` are left out, because scripts pass the paths that they print to commands that write.
+  // `find` and `grep` do not accept a trailing slash. With an unset variable, /app/$NAME would make them search all of /app,
+  // and scripts pass the paths that they print on to commands that write.
   constexpr std::array readers{"acl get",     "check",    "config get", "config history", "config watch",
                                "data export", "data log", "doctor",     "export",         "get",
                                "history",     "ls",       "overview",   "queue status",   "stat",
@@ -187,8 +188,8 @@ std::vector<std::string> take_wrapped_command(const CLI::App& app, std::vector<s
   if (wrapped_command_of(*chosen) == wrapped_command::none) return {};
   const auto at = [&arguments](std::size_t i) { return arguments.begin() + static_cast<std::ptrdiff_t>(i); };
   const auto dashes = std::find(at(index), arguments.end(), "--");
-  // COMMAND may follow the PATH of `lock` directly, and may end with `--`. A word between PATH and `-- COMMAND` stays an
-  // error, because it can be half of an unquoted value.
+  // For `lock`, COMMAND may follow PATH without `--`, and may itself end with `--`. But if words follow a `--`, those words
+  // are COMMAND. An extra word between PATH and that `--` is then a usage error, because it may be half of an unquoted value.
   const bool follows_path = name == "lock" && arguments.end() - dashes <= 1;
   const std::size_t path = skip_options(*chosen, arguments, index + 1);
   const auto end = follows_path ? std::min(dashes, at(skip_options(*chosen, arguments, path + 1))) : dashes;
@@ -214,7 +215,7 @@ void separate_empty_values(const CLI::App& app, std::vector<std::string>& argume
 }
 
 void keep_values_literal(CLI::App& app, std::vector<std::string>& arguments, std::size_t index) {
-  // The parser ignores a `--` that follows the first DATA.
+  // For `queue put`, mark the words after `--` as literal values. CLI11 itself ignores a `--` that follows the first DATA.
   const auto dashes = std::find(arguments.begin(), arguments.end(), "--");
   if (dashes != arguments.end() && names_queue_action(app, arguments, index, "put")) {
     for (auto word = arguments.erase(dashes); word != arguments.end(); ++word) word->insert(0, 1, literal_mark);
@@ -237,7 +238,7 @@ void reject_empty_values(CLI::App& app) {
   const CLI::Validator not_empty(
       [](const std::string& value) { return std::string(value.empty() ? "the value must not be empty" : ""); }, "");
   for (CLI::Option* option : app.get_options()) {
-    // Unlike a check, a transformation runs before the option's own checks.
+    // Add the test as a CLI11 transformation instead of a check, so that it runs before the option's own checks.
     if (option->get_items_expected_max() > 0 && !allows_empty(*option)) option->transform(not_empty);
   }
   for (CLI::App* command : app.get_subcommands({})) reject_empty_values(*command);

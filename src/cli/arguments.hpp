@@ -57,9 +57,9 @@ struct unknown_word {
 [[nodiscard]] std::optional<unknown_word> find_unknown_word(const CLI::App& app,
                                                             const std::vector<std::string>& arguments);
 
-/// Lets the commands that only read accept /app/ for /app. The others reject it, because it is also what /app/$NAME
-/// becomes if the variable is not set. So do the exports, and the other readers of a whole subtree unless their result
-/// goes to a terminal.
+/// Lets the commands that only read accept /app/ for /app. The other commands reject the trailing slash, because /app/$NAME
+/// also becomes /app/ if the variable is not set. The exports reject it too, and so do the other commands that read a whole
+/// subtree, unless their output goes to a terminal.
 void accept_trailing_slashes(CLI::App& app);
 
 /// Stops the parser from splitting `[a,b]`, and from taking `++` as the end of a command.

@@ -75,8 +75,9 @@ std::optional<contender_status> find_holder(const lock_status& found, const brea
   return std::nullopt;
 }
 
-/// Returns the newest permit znode of `holder`'s acquisition if `holder` may be an older znode of it. An acquisition of
-/// several permits notices `zkr break` only at its newest znode.
+/// Returns the name of the newest permit znode in `holder`'s session, if that znode is newer than `holder`. Both may belong
+/// to one acquisition of several permits, whose lease renewals check only the newest znode and so notice `zkr break` only
+/// there.
 std::optional<std::string> newer_permit(const lock_status& found, const contender_status& holder) {
   std::optional<std::string> newest;
   for (const auto& one : found.contenders) {
@@ -89,8 +90,8 @@ std::optional<std::string> newer_permit(const lock_status& found, const contende
   return newest;
 }
 
-/// Replaces an ephemeral znode at a fixed path with our own until `lease` has passed. This is for a holder whose lease
-/// renewals cannot be made to fail.
+/// Replaces the holder's ephemeral znode with our own, and keeps it until `lease` has passed, so that no other client takes
+/// over while the holder may still be working. This is for a holder whose lease renewals `zkr break` cannot make fail.
 int occupy(client& with, const contender_status& holder, duration lease, signal_source& signals) {
   const auto path = printable(holder.path);
   if (with.session().timeout < lease) {
@@ -167,7 +168,8 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
     const auto epoch = with->exists(request.epoch_path);
     if (!epoch && (epoch.error().code() != errc::no_node || !given.epoch_path.empty()))
       return print_error(epoch.error());
-    // A claim_election writes its znode once in the transaction that creates it. Kafka's controller does not.
+    // A claim_election's leader also writes its znode in the transaction that creates it, so version 0 means another kind of
+    // owner, such as Kafka's controller.
     if (!epoch || holder->node.stat.version == 0) {
       if (given.lease) return occupy(*with, *holder, *given.lease, signals);
       return exit_with(
@@ -176,8 +178,9 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
           "name the epoch znode with --epoch-path, or stop the owner's process",
           path, printable(request.epoch_path));
     }
-    // The leader wrote the epoch znode in the transaction that created its own znode. An earlier `zkr break` may have
-    // written the epoch znode since.
+    // The leader wrote the epoch znode in the transaction that created its own znode, so the epoch's mzxid should equal
+    // `elected`. At the default path a later mzxid is accepted too, because an earlier `zkr break` may have written the epoch
+    // znode.
     const auto elected = holder->node.stat.czxid;
     if (epoch->mzxid < elected ||
         (epoch->mzxid != elected && request.epoch_path != recipes::default_epoch_path(given.path))) {

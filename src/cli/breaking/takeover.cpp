@@ -27,12 +27,12 @@ using recipes::partitions::group_paths;
 
 /// The data of the znodes with which the command holds a lock.
 constexpr const char* remover_id = "zkr rm";
-/// Blockers are contender znodes that this client adds to a queue, so that later contenders never get the lock. Two are
-/// needed. A waiter whose predecessor was first in the queue takes the lock without listing the queue again, whereas a
-/// waiter behind two blockers always lists it again.
+/// Blockers are contender znodes that this client adds to a queue, so that later contenders never get the lock. One blocker
+/// is not enough. A waiter whose predecessor was first in the queue takes the lock as soon as that predecessor is deleted,
+/// without listing the queue. A waiter behind two blockers lists the queue again, and notices that the tree is being deleted.
 constexpr std::ptrdiff_t blockers_per_queue = 2;
-/// The number of successive leaders of a claim election that are asked to step down. The next leader's znode is
-/// replaced.
+/// How many successive leaders of a claim election are asked to step down. If yet another candidate wins, replace_claim()
+/// replaces that leader's znode without asking.
 constexpr int most_leaders_asked = 2;
 
 /// Whether the name has the prefix that zkrecipes and Curator give to every contender.
@@ -48,7 +48,8 @@ bool has_lock_pattern(std::string_view path) {
          has_pattern(path, recipes::reader_pattern);
 }
 
-/// Returns the name pattern of a contender that every contender of the same kind as `other` would wait for.
+/// Returns the name pattern that this client's own znode needs, so that all contenders of the same recipe as `other` wait for
+/// it.
 std::string_view exclusive_pattern_beside(std::string_view other) {
   if (has_election_pattern(other)) return recipes::latch_pattern;
   if (belongs_to_kazoo(other) && !has_lock_pattern(other)) return recipes::kazoo_lock_pattern;
@@ -88,8 +89,9 @@ std::string blocker_suffix(const std::vector<std::string>& queue, std::string_vi
   return std::string(kind);
 }
 
-/// Returns how many contenders at the front of a queue must not be deleted: the holders, and usually the first waiter. That
-/// waiter would take the lock without listing the queue again, unless it is a candidate with a priority.
+/// Returns how many contenders at the front of a queue must not be deleted: the holders, and usually the first waiter. When
+/// the holders leave, that waiter takes the lock without listing the queue, so it would not notice that its znode is gone. An
+/// election candidate with a priority does list the queue, and may be deleted.
 std::size_t count_staying(const std::vector<std::string>& queue, std::size_t holders) {
   return recipes::priority_in(node_name(queue[holders])) ? holders : holders + 1;
 }
@@ -206,10 +208,11 @@ void takeover::take_queue(const std::string& directory, std::string_view kind, c
     take_contender(directory, {.path = root}, std::move(ahead), holders);
     return;
   }
-  // The first contender in a semaphore's queue is asked to release too, because it looks like the holder of a mutex. That
-  // contender then takes a permit.
+  // Ask each holder to release the lock. A semaphore's `locks` directory cannot be told from a mutex, so its first waiter is
+  // asked too. That does no harm: the waiter later takes a permit, which is then broken like the others.
   for (std::size_t i = 0; i < holders; ++i) {
-    // The reservation has expired, or is newer than the scan, or this command runs in one of its steps.
+    // check_not_in_use() has let this reservation pass because it has expired, is newer than the scan, or runs this command
+    // in one of its steps.
     if (recipes::is_reservation(ahead[i])) {
       return fail(
           error(errc::invalid_state, "break", directory,
@@ -253,7 +256,8 @@ errc takeover::add_blockers(const std::string& directory, std::string_view recip
   transaction writes;
   writes.create(trial).remove(trial);
   for (const auto& one : queue) {
-    if (is_blocker(one)) writes.remove(one);  // Another client has deleted the other blocker.
+    // A single blocker is left if another client has deleted the second one. Replace it with a new pair.
+    if (is_blocker(one)) writes.remove(one);
   }
   for (std::ptrdiff_t i = 0; i < blockers_per_queue; ++i) {
     writes.create(join_path(directory, blocker_prefix_ + std::string(recipe_pattern)), remover_id,
@@ -264,8 +268,9 @@ errc takeover::add_blockers(const std::string& directory, std::string_view recip
   return code_of(added);
 }
 
-/// Records a lock that this client lacks the permission to hold. Such a lock can be deleted only if it is free after one
-/// holder has released it, and only together with the whole tree.
+/// Records a lock that this client cannot keep other clients from taking, because it may not create znodes there. The command
+/// fails unless the lock has no waiters, has not been taken again since an earlier round, and one transaction can delete the
+/// whole tree.
 /// @param kind  The name pattern of the queue, or "" for a claim election.
 void takeover::leave_open(const std::string& lock, std::string_view kind, bool has_waiters) {
   const bool is_first_holder = open_locks_.emplace(lock, kind).second;
@@ -333,13 +338,14 @@ void takeover::take_claims(const scanned_tree& tree) {
       has_replaced = replace_claim(claim, epoch) || has_replaced;
       continue;
     }
-    // Create the claim znode as soon as the leader has deleted it. The other candidates read before they create, so this
-    // create wins the race unless they are closer to the servers.
+    // Create our own znode at the leader's path as soon as the leader has deleted its znode. The other candidates read the
+    // path before they create, so this create wins the race unless their round trips to the servers are much shorter.
     auto occupy = [on = on_, path = claim, over = over_.get_token()](const watch_event& event) mutable {
       if (event.type != watch_event_type::removed || over.stop_requested()) return;
       on.async_create(path, remover_id, create_options{.mode = create_mode::ephemeral}, {});
     };
-    // Unlike a data watch, a child watch is not triggered by a change of the data.
+    // Use a child watch, which fires on the deletion. Unlike a data watch, it is not used up by an earlier change of the
+    // data.
     (void)in_time(on_.children(claim, read_options{.watch = std::move(occupy)}));
     ask(claim, {.path = claim, .epoch_path = epoch, .czxid = tree.ephemerals.at(claim).czxid});
   }
@@ -507,8 +513,9 @@ void takeover::ask(const std::string& lock, detail::break_request request) {
   locks_.push_back(lock);
 }
 
-/// Deletes the znode of the candidate `first` if `zkr pause` keeps it from leading. Such a candidate would not respond to a
-/// request to step down, and cannot lead while the pause's record exists.
+/// Deletes the znode of the election's first candidate, `first`, if `zkr pause` keeps that candidate from leading. The
+/// candidate would not respond to a request to step down. The deletion is safe, because its transaction checks that the pause
+/// is still in effect.
 ///
 /// @return False if `first` may lead.
 bool takeover::delete_held_standby(const std::string& election, const std::string& first) {

@@ -22,10 +22,11 @@ struct scanned_tree {
     std::int64_t mzxid = 0;
   };
   std::deque<znode> znodes;  ///< Parents come before their children. A znode that has vanished may be among them.
-  /// The ephemeral znodes by path. A znode whose metadata the server hides counts as one if it has the name of a contender, and
-  /// its stat is all zero.
+  /// The ephemeral znodes by path. If the server hides a znode's stat from this client, the znode is included if it has the
+  /// name of a contender. Its stat here is then all zero.
   std::map<std::string, stat_t, std::less<>> ephemerals;
-  std::vector<error> denied;   ///< The failed reads of the znodes that may have children which the scan could not list.
+  /// The errors for znodes whose children the scan could not list, and which may have children.
+  std::vector<error> denied;
   std::size_t path_bytes = 0;  ///< The total length of the paths in `znodes`.
 
   [[nodiscard]] bool fits_one_transaction(znode_deleter::grouping how) const {

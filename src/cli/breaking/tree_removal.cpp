@@ -27,7 +27,8 @@ namespace {
 
 // Finds out whether `zkr rm -r` may delete a tree, before it disturbs a holder or deletes a znode. The checks change nothing.
 
-/// Reads the ACLs of the parents while the tree is scanned, so that all of them add one round trip.
+/// Checks that this client may delete each znode of a tree. It reads the parents' ACLs while the tree is being scanned, so
+/// that these reads together add only one round trip.
 class delete_permission_check {
  public:
   delete_permission_check(operations on, std::optional<duration> timeout)
@@ -81,7 +82,8 @@ result<void> check_hidden_children(operations on, std::optional<duration> timeou
 }
 
 /// Repeats the check of the DELETE permission after the holders have given up their znodes.
-/// @param was_checked  `tree` has passed a delete_permission_check, so only the znodes that it skipped are left.
+/// @param was_checked  Whether `tree` has already passed a delete_permission_check. If so, only the holders' znodes, which
+/// that check skipped, are checked now.
 /// @par Errors  Those of delete_permission_check::finish().
 result<void> check_before_deleting(const operations& on, std::optional<duration> timeout, const scanned_tree& tree,
                                    bool was_checked) {
@@ -192,7 +194,8 @@ result<znode_versions> check_not_in_use(const operations& on, const connection_s
   return expired;
 }
 
-/// The ephemeral znodes and their ancestors go last and together, so that their owners have no time to create them again.
+/// Deletes the znodes of a scan. The ephemeral znodes and their ancestors are deleted last and together, so that their owners
+/// have no time to create them again.
 /// @param at_once  All znodes go together. The tree must fit into one transaction.
 /// @return False if the tree has changed, so that a part of it may be left.
 result<bool> delete_scanned(znode_deleter& deleter, const scanned_tree& tree, std::int64_t own_session, bool at_once) {
@@ -245,7 +248,8 @@ result<void> tree_removal::remove(const std::string& root) {
 
 /// A round deletes only the znodes that its scan has seen, so it never deletes a holder that arrived later.
 result<void> tree_removal::remove_in_rounds(const std::string& root) {
-  const auto on = with_.pinned();  // the znodes with which the command holds a lock end with this session
+  // Stay in one session, because the ephemeral znodes with which this command holds the tree's locks end with that session.
+  const auto on = with_.pinned();
   // The first rounds and deletions have no time limit, because their duration depends on the holders and on the tree's size.
   // Later rounds count towards --timeout.
   constexpr int untimed_rounds = 32;
@@ -269,9 +273,10 @@ result<void> tree_removal::remove_in_rounds(const std::string& root) {
       if (!has_acted) locks->warn_of_others(*tree);
     }
     if (!has_acted) {
-      // A contender that joins after the scan makes the deletion fail. If this client lacks the permission to hold that
-      // lock, the command must then give up, and should leave the tree whole. Later deletions proceed piece by piece, so
-      // that they make progress against a concurrent writer.
+      // Decide whether to delete the tree in one transaction. A contender that joins after the scan makes the deletion fail.
+      // If this client cannot block that lock (`is_open`), the command must then give up, and a single transaction leaves the
+      // tree whole. Otherwise, after a few failed attempts, the tree is deleted piece by piece, to make progress against a
+      // concurrent writer.
       using grouping = znode_deleter::grouping;
       const bool is_open = locks && locks->has_open_locks();
       const bool at_once = is_open ? tree->fits_one_transaction(grouping::together)
@@ -295,7 +300,8 @@ result<void> tree_removal::remove_in_rounds(const std::string& root) {
   }
 }
 
-// The owner can renew an expired reservation at any time. The next round then refuses to delete it.
+// Each deletion checks the version, because the owner can renew an expired reservation at any time. The next round then finds
+// the reservation in use, and refuses to delete it.
 result<bool> tree_removal::delete_expired(operations on, const znode_versions& expired, scanned_tree& tree) {
   for (const auto& [path, version] : expired) {
     const auto gone = on.remove(path, version);

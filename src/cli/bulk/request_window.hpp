@@ -28,9 +28,10 @@ class request_window {
  public:
   explicit request_window(std::size_t most_requests = 1000, std::size_t most_bytes = std::size_t{16} << 20U)
       : most_requests_(most_requests), most_bytes_(most_bytes) {}
-  /// For requests that are sent with wait(). A request's own timeout would also count its time in the queue, which is
-  /// long on a slow link. So this window fails with `timed_out`, and cancels all its requests, if no part of the next
-  /// reply arrives within `timeout`. Without a timeout, it waits as long as the session lasts.
+  /// Creates a window with its own timeout. Pass wait() as the call_options of each request. A timeout per request would
+  /// include the time spent behind earlier requests, which is long on a slow link. Instead, the window fails with
+  /// `timed_out`, and cancels all its requests, if no part of the next reply arrives within `timeout`. Without a timeout, it
+  /// waits as long as the session lasts.
   request_window(const operations& on, std::optional<duration> timeout, std::size_t most_requests = 1000)
       : request_window(most_requests) {
     if (!timeout) return;
@@ -74,7 +75,8 @@ class request_window {
   [[nodiscard]] bool is_full() const { return sent_.size() >= most_requests_ || bytes_ >= most_bytes_; }
 
  private:
-  /// Passes one reply between threads. With glibc, a std::promise makes a system call even if no thread waits.
+  /// Passes one reply between threads. A std::promise is slower, because with glibc it makes a system call even if no thread
+  /// waits.
   template <typename T>
   class reply_slot {
    public:

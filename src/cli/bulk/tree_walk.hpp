@@ -16,14 +16,15 @@ struct tree_visitor {
   std::function<void(tree_node& one, const error* unread)> visit;
   /// May remove the names of children that are not to be visited.
   std::function<void(const std::string& path, std::vector<std::string>& names)> descend = {};
-  /// A request costs a server far more than a little data does, and only reads of data can be combined in one request.
-  /// So the walk reads znodes in batches while their average size is at most this. Otherwise it lists each znode's
-  /// children.
+  /// While the average data size of the znodes is at most this, the walk reads their data in batches, and lists only the
+  /// znodes whose stat shows children. Otherwise it lists every znode. Only reads of data can be combined in one request, and
+  /// a request costs a server far more than a little data does.
   std::size_t small_bytes = 128;
   /// If at most this many znodes are waiting to be visited, the walk lists their children directly. Reading the data first
   /// would cost a second round trip for each znode with children.
   std::size_t most_listed = 200;
-  bool skips_oversized = false;  ///< A reply that is too large counts as unread, as a denied one does.
+  /// Whether a znode whose reply is too large is passed to `visit` as `unread`, like a znode that this client may not read.
+  bool skips_oversized = false;
 };
 
 /// Visits the znodes at and below `roots`, on the calling thread. It skips those that do not exist.

@@ -108,7 +108,8 @@ void warn_of_open_znodes(operations& client, const acl_list& acl, const std::vec
 /// The ACL that new znodes can inherit from their nearest existing ancestor.
 struct inheritance {
   std::string from;
-  /// The permissions that the ancestor `from` gives to everyone. All bits are set if it does not protect its children.
+  /// The permissions that the ancestor `from` gives to everyone. It is perms::all if these permissions already leave the
+  /// ancestor's children unprotected.
   std::int32_t public_perms = 0;
   std::optional<acl_list> acl = {};
   std::string obstacle = {};  ///< Why there is no `acl`.

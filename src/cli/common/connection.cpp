@@ -61,8 +61,8 @@ int take_uri(connection_settings& with) {
   take_server_list(with);
   if (!with.tls) with.tls = std::move(all->tls);
   if (!with.kerberos) with.kerberos = std::move(all->kerberos);
-  // Move the crash options out of the general client options, because a session file cannot serve two clients. Only the
-  // commands that hold a lock, leadership or a registration use these options.
+  // Remove the options for crashes from `other`, which all clients of this process use, because two clients cannot share a
+  // session file. Only the commands that hold a lock, leadership or a registration use these options.
   all->close_on_crash = false;
   const auto delay = std::exchange(all->close_on_crash_delay, {});
   if (!with.crash_delay) with.crash_delay = delay;
@@ -91,7 +91,8 @@ client_options make_client_options(const connection_settings& with) {
     options.auth.push_back({one.substr(0, colon), one.substr(colon + 1)});
   }
   if (with.verbose) options.observer = std::make_shared<verbose_observer>();
-  // choose_acl() may reject the open ACL, but only after the client has created a missing chroot with it.
+  // A client with credentials but no chosen ACL must not create a missing chroot. It would create the chroot with the open
+  // ACL while it connects, before choose_acl() can reject that ACL.
   if (options.default_acl.empty()) {
     if (detail::has_credentials(options)) options.chroot = missing_chroot::fail;
     options.default_acl = open_acl();

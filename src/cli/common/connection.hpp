@@ -46,8 +46,8 @@ inline constexpr duration default_timeout = std::chrono::seconds(15);
 /// With this value of `max_request_bytes`, the server decides how large a request may be.
 inline constexpr std::size_t unlimited_request_bytes = 1'000'000'000;
 
-/// Parses `servers`, which is a list or a zk:// URI. Afterwards it is a valid list, which any output may quote, or it is
-/// empty. Prints an error for an invalid URI. @return an exit status.
+/// Parses `servers`, which is a list or a zk:// URI. Afterwards `servers` is either empty or a valid list of hosts, which
+/// contains no secrets and is safe to print. Prints an error for an invalid URI. @return an exit status.
 [[nodiscard]] int take_uri(connection_settings& with);
 /// Prints `servers_problem`. @return `status`.
 int reject_servers(const connection_settings& with, int status);
@@ -75,8 +75,8 @@ struct connect_outcome {
 
 /// Records that the user authenticates by this option, such as --login. Call it before this process starts threads.
 void note_identity_option(std::string option);
-/// Returns the advice after `no_auth`. It names the recorded options, because ACLs rarely admit several kinds of
-/// identity.
+/// Returns the advice to print after `no_auth`. It suggests the options that note_identity_option() has recorded, if any,
+/// because an ACL rarely admits another kind of identity than the one that the user has already tried.
 [[nodiscard]] std::string permission_advice();
 
 /// Prints one line about a failure, followed by `advice` on what to do. After `no_auth`, it adds permission_advice(),

@@ -17,7 +17,7 @@
 namespace zkr::cli {
 namespace {
 
-/// The client options whose variables identity.cpp and crash_options.cpp read.
+/// The client options whose ZKR_ environment variables this file skips, because identity.cpp and crash_options.cpp read them.
 constexpr auto options_with_flags = std::to_array<std::string_view>(
     {"auth", "close_on_crash_delay", "kerberos", "kerberos_keytab", "kerberos_principal", "kerberos_service",
      "login_password", "login_user", "tls", "tls_ca_file", "tls_certificate_file", "tls_key_file"});

@@ -35,7 +35,8 @@ ssize_t write_if_possible(void* /*cookie*/, const char* text, std::size_t size) 
   return static_cast<ssize_t>(size);
 }
 
-/// Returns why nothing can be written to `fd`, or nullptr. main() has opened a closed stream read-only.
+/// Returns why nothing can be written to `fd`, or nullptr. A read-only descriptor counts as closed, because main() replaces
+/// each closed standard stream with a read-only /dev/null.
 const char* stream_fault(int fd) {
   pollfd polled{fd, 0, 0};
   if ((::fcntl(fd, F_GETFL) & O_ACCMODE) == O_RDONLY || ::poll(&polled, 1, 0) > 0) return " was closed";

@@ -4,8 +4,8 @@
 
 namespace zkr::cli {
 
-// The servers' time is available only in the stat of a znode. So one transaction creates a znode and deletes it. No
-// client sees that znode, and clients do not watch the children of its parent.
+// The servers reveal their time only in the stat of a znode. So one transaction creates a znode, which returns the stat, and
+// deletes the znode again. Other clients never see the znode. It is below /zookeeper, whose children clients do not watch.
 result<std::int64_t> read_server_clock(connection_settings with) {
   const std::string path = "/zookeeper/clock";
   if (const auto hosts = detail::read_hosts({.hosts = with.servers})) with.servers = hosts->servers;

@@ -84,8 +84,8 @@ void keep_exit_statuses() noexcept { ::signal(SIGCHLD, SIG_DFL); }
 
 inherited_signals inherited_signals::take_over() noexcept {
   inherited_signals found;
-  // With SIGTTOU blocked, the tool can print messages while the command has the terminal. If the signal were ignored
-  // instead, the tool would miss a request for the terminal from a pager that starts together with it.
+  // With SIGTTOU blocked, the tool can print messages while the command has the terminal. Ignoring SIGTTOU would allow that
+  // too, but would discard the signal. The tool needs it to learn that a pager in its own pipeline wants the terminal.
   sigset_t output;
   sigemptyset(&output);
   sigaddset(&output, SIGTTOU);
@@ -108,7 +108,9 @@ void inherited_signals::restore() const noexcept {
   sigaction(SIGPIPE, &pipe_, nullptr);
   sigaction(SIGCHLD, &child_, nullptr);
   sigset_t mask = mask_;
-  if (stop_signal != SIGTERM) {  // A script starts its background jobs with SIGINT and SIGQUIT ignored.
+  // A shell script starts its background jobs with SIGINT and SIGQUIT ignored. The command must not inherit that for the
+  // signal of --stop-signal.
+  if (stop_signal != SIGTERM) {
     ::signal(stop_signal, SIG_DFL);
     sigdelset(&mask, stop_signal);
   }
@@ -133,8 +135,8 @@ bool stop_group(int signal) noexcept {
   let_through(signal);
   sigset_t pending;
   sigpending(&pending);
-  // A pending SIGTTIN or SIGTTOU counts too. The kernel discards SIGCONT if another process of the group has since tried to
-  // use the terminal.
+  // A pending SIGCONT shows that the group was stopped and then continued. A pending SIGTTIN or SIGTTOU counts too: if another
+  // process of the group has since tried to use the terminal, the kernel has sent that signal and discarded the SIGCONT.
   return std::ranges::any_of(std::array{SIGCONT, SIGTTIN, SIGTTOU},
                              [&pending](int number) { return sigismember(&pending, number) == 1; });
 }
@@ -170,7 +172,7 @@ signal_source::signal_source(activity doing) {
   sigemptyset(&set);
   for (const auto& rule : signal_rules) {
     if ((rule.handled_while & during(doing)) == 0) continue;
-    // Linux delivers a blocked signal to a signalfd even where it is ignored.
+    // Leave out a signal that is ignored, as under nohup. If it were blocked, Linux would deliver it to the signalfd anyway.
     struct sigaction now {};
     sigaction(rule.number, nullptr, &now);
     if (now.sa_handler != SIG_IGN) sigaddset(&set, rule.number);

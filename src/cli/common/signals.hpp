@@ -19,8 +19,8 @@ enum class signal_role {
 [[nodiscard]] signal_role role_of(int signal) noexcept;
 /// Whether a signal may ask a process to exit.
 [[nodiscard]] inline bool is_termination_request(int signal) noexcept { return role_of(signal) != signal_role::other; }
-/// A command counts as having survived a signal if it still runs this long afterwards. The exit status cannot show that,
-/// because a signal handler that abandons the work often exits with 0.
+/// A command counts as having survived a signal if it still runs this long afterwards. The exit status does not show whether
+/// the signal ended the command, because a signal handler that abandons the work often exits with 0.
 inline constexpr std::chrono::seconds signal_survival_time{10};
 
 /// Parses the value of --stop-signal, such as INT, int, SIGINT or 2.

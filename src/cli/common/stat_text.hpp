@@ -22,8 +22,8 @@ using detail::utc;
 /// Returns the stat as lines of the form "name value", with times in UTC.
 [[nodiscard]] std::string stat_lines(const stat_t& stat);
 [[nodiscard]] nlohmann::ordered_json stat_json(const stat_t& stat);
-/// The number that the next sequential child gets, which is the number of children ever created. The server stores that
-/// number, and reports cversion = 2 * creations - numChildren, which overflows 32 bits halfway through the range.
+/// Returns the number that the next sequential child gets, which is the number of children ever created. The stat lacks that
+/// number, but has cversion = 2 * creations - numChildren. The sum is unsigned, because cversion overflows after 2^30 creations.
 [[nodiscard]] inline std::int64_t next_sequence_number(const stat_t& stat) noexcept {
   return (static_cast<std::uint32_t>(stat.cversion) + static_cast<std::uint32_t>(stat.num_children)) / 2U;
 }
@@ -39,7 +39,7 @@ int print_json(const nlohmann::ordered_json& what);
 int print_raw(std::string_view bytes);
 /// Prints the result of a change. If that fails, it reports `change`, such as "/a was created", on standard error.
 int print_after_change(std::string_view bytes, std::string_view change);
-/// Reports `change` in the same way if printing the result has failed with `status`. @return `status`.
+/// Reports `change` on standard error if `status`, the exit status of printing a result, is a failure. @return `status`.
 int report_unprinted_change(int status, std::string_view change);
 
 }  // namespace zkr::cli

@@ -12,7 +12,8 @@
 namespace zkr::cli {
 namespace {
 
-/// Escapes invalid UTF-8, and the control characters for which `is_kept`, given the text from there on, returns false.
+/// Escapes invalid UTF-8 and control characters. A control character stays unescaped if `is_kept` returns true for the rest
+/// of the text, starting at that character.
 template <typename Predicate>
 std::string escape_controls(std::string_view text, Predicate is_kept) {
   std::string safe;
@@ -43,7 +44,8 @@ std::vector<hidden_secret>& hidden_secrets() {
   return all;
 }
 
-/// An ACL entry such as digest:ann:HASH:r has no password. digest:ann:PASSWORD may parse as an entry by chance.
+/// Whether the word is an ACL entry, such as digest:ann:HASH:r, which has no password to hide. Parsing alone does not prove
+/// that, because the credentials digest:ann:PASSWORD also parse as an entry if the password looks like permissions.
 bool is_acl_entry(std::string_view word) {
   if (word.starts_with("sasl:") || word.starts_with("x509:")) return true;
   const auto entry = parse_acl(word);

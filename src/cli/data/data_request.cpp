@@ -75,7 +75,8 @@ void looked_at::print_notes(const backend::recovered& loaded) {
 
 bool looked_at::is_complete(const backend::recovered& loaded) const {
   if (lacks_logs_ || !loaded.warning().empty()) return false;
-  // A running server may have received its snapshot from the leader a moment ago.
+  // Logs that end before the snapshot are normal while a server is running, because the server may have received that
+  // snapshot from the leader a moment ago.
   if (!loaded.logged_until || !end_of_gap(folder_, *loaded.logged_until, loaded.snapshot_zxid + 1) || is_in_use())
     return true;
   print_message(
@@ -97,7 +98,8 @@ bool looked_at::is_locked() const {
   return locks && locks->find(inode) != std::string::npos;
 }
 
-// Apache ZooKeeper takes no lock, but it keeps its log open. The processes of other users and containers are not visible.
+// Looks in /proc for a process that writes to the directory. Apache ZooKeeper does not lock the directory, but keeps its log
+// open. This check misses the processes of other users and of other containers.
 bool looked_at::is_open_for_writing() const {
   namespace fs = std::filesystem;
   std::error_code ignored;
@@ -141,8 +143,8 @@ std::optional<std::int64_t> end_of_gap(const backend::data_folder& in, std::int6
   if (next && *next > last + 1 && !backend::starts_epoch(*next - 1)) return next;
   for (const auto& one : in.list_snapshots().value_or(std::vector<backend::data_file>())) {
     if (one.zxid <= last || (next && one.zxid >= *next)) continue;
-    // Any election can leave a snapshot at the start of its epoch, so only the snapshot's content shows whether there is a
-    // gap.
+    // A snapshot that is newer than `last` normally shows a gap in the logs. But an election can write a snapshot with the first
+    // zxid of its epoch although no transaction is missing. Such a snapshot counts only if it may hold changes after `last`.
     if (!backend::starts_epoch(one.zxid) || may_have_changes_after(in, one, last)) return one.zxid;
   }
   return std::nullopt;

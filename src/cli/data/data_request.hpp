@@ -39,7 +39,7 @@ class looked_at {
   }
   /// Prints the notes and the warning from loading a state to standard error.
   static void print_notes(const backend::recovered& loaded);
-  /// Whether the directory has no log although a server may have used it. The constructor warns of that.
+  /// Whether the directory has no transaction log although a server may have used it. The constructor prints a warning then.
   [[nodiscard]] bool lacks_logs() const noexcept { return lacks_logs_; }
   /// Whether `loaded` is the server's last state, as far as the files show. It warns if the logs end before the snapshot.
   [[nodiscard]] bool is_complete(const backend::recovered& loaded) const;
@@ -60,9 +60,9 @@ class looked_at {
   mutable std::optional<bool> is_in_use_;
 };
 
-/// Looks for transactions that the logs lack between `last` and `next`, which is unset at the end of the logs. A server
-/// purges old logs, and does not log what it receives in a snapshot.
-/// @return a later zxid that shows such a gap after `last`, or that of an unreadable snapshot that could hide one.
+/// Checks whether transactions are missing between the logged zxids `last` and `next`. `next` is unset at the end of the
+/// logs. Gaps arise because a server purges old logs, and does not log the changes that it receives in a snapshot.
+/// @return nothing if there is no gap. Otherwise `next`, or the zxid of a snapshot that shows the gap or cannot be read.
 [[nodiscard]] std::optional<std::int64_t> end_of_gap(const backend::data_folder& in, std::int64_t last,
                                                      std::optional<std::int64_t> next);
 

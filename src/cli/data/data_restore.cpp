@@ -78,7 +78,8 @@ std::optional<std::int64_t> find_moment(const backend::data_folder& in, std::int
   return search.found->zxid;
 }
 
-/// Loads the state after `zxid`. If the files hold no exact state there, --allow-incomplete accepts their last state.
+/// Loads the state after `zxid`. If that fails, --allow-incomplete accepts the last state in the files, provided that its last zxid
+/// is `zxid`. That state also has some effects of later transactions, which the snapshot includes but the logs lack.
 result<backend::recovered> load_requested(const backend::data_folder& in, std::int64_t zxid,
                                           const folder_request& asked, backend::database& into) {
   auto exact = backend::load_moment(in, zxid, into);
@@ -91,7 +92,7 @@ result<backend::recovered> load_requested(const backend::data_folder& in, std::i
 /// Returns a zxid above all that the source's server has given out, so that fencing tokens keep rising.
 /// @param known  The highest zxid in the restored state.
 result<std::int64_t> zxid_after_restore(const backend::data_folder& source, std::int64_t known) {
-  // The server may still be running, or may have run since the files were copied.
+  // The margin for zxids that the files do not show. The server may still be running, or may have run since the files were copied.
   constexpr std::int64_t unseen_transactions = 100'000'000;
   constexpr std::int64_t counter_bits = 0xffff'ffff;
   const auto logs = backend::visit_log(source, [](const backend::transaction&) {});
@@ -100,7 +101,7 @@ result<std::int64_t> zxid_after_restore(const backend::data_folder& source, std:
   if (!snapshots) return snapshots.error();
   for (const auto& one : *logs) known = std::max({known, one.file.zxid, one.last_zxid});
   for (const auto& one : *snapshots) known = std::max(known, one.zxid);
-  // A new epoch would contradict the acceptedEpoch of a restored ensemble.
+  // Raise only the counter in the low 32 bits. A carry into the epoch would contradict the ensemble's acceptedEpoch files.
   return known + std::min(unseen_transactions, (known | counter_bits) - known);
 }
 
@@ -109,7 +110,8 @@ constexpr const char* unfinished_restore = "/unfinished-restore";
 
 int refuse_output_in_use(const std::string& output) {
   std::error_code unreadable;
-  // A restore that was killed in its last step leaves a directory that a server may have used since.
+  // If version-2 is a directory, the restore got as far as its last step, and a server may have written to it since. The
+  // message must then not advise removing the output.
   const bool is_unfinished = std::filesystem::exists(output + unfinished_restore, unreadable) &&
                              !std::filesystem::is_directory(output + "/version-2", unreadable);
   return refuse_restore(printable(output) +
@@ -182,7 +184,7 @@ int restore_folder(const folder_request& asked) {
   if (const int status = require_complete(loaded->warning().empty(), asked); status != exit_status::ok) return status;
   const auto raised = zxid_after_restore(at.folder(), loaded->incomplete_until.value_or(*zxid));
   if (!raised) return print_error(raised.error());
-  // The sessions stay, because their clients may still have leases.
+  // The restored state keeps its sessions. Their clients may still rely on leases, so their locks must not become free at once.
   state.restore_zxid(*raised);
   if (const int status = write_restored(state, asked.output); status != exit_status::ok) return status;
   return print_after_change(

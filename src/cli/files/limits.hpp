@@ -8,7 +8,7 @@
 namespace zkr::cli {
 
 using detail::max_settings_bytes;
-/// The limit for the data of a znode and for a configuration. A configuration of 64 MiB is larger in JSON.
+/// The limit for a file with a znode's data or with a configuration. It leaves room for the JSON form of a 64 MiB configuration.
 inline constexpr std::size_t max_data_bytes = std::size_t{256} << 20U;
 /// The limit for one line of a file that is read line by line. Such a file can have any size.
 inline constexpr std::size_t max_line_bytes = max_data_bytes;

@@ -35,7 +35,7 @@ std::string value_or_nan(bool known, Number value) {
 void add_ensemble_gauges(const ensemble_survey& survey, gauge_list& gauges) {
   const auto members = survey.members();
   const auto together = testing::judge(members);
-  // A single server that is down says nothing about the others.
+  // If the only known server is down, the quorum is unknown, because the ensemble may have other servers.
   const auto quorum = members.size() == 1 && together.serving == 0 ? quorum_state::unknown : survey.quorum();
   gauges.add("zkr_ensemble_quorum", "1 if the ensemble has a quorum that commits writes, otherwise 0", {},
              value_or_nan(quorum != quorum_state::unknown, quorum == quorum_state::present ? 1 : 0));
@@ -341,7 +341,8 @@ int check(const connection_settings& with, const check_request& asked) {
   const bool alone = single && !asked.prometheus;
   auto survey = alone ? ensemble_survey{std::move(listed)} : survey_ensemble(with, std::move(listed));
   const auto data = single ? testing::data_comparison() : survey_data(with, survey).comparison;
-  // A load balancer runs this check often, and must not drop every server because of a fault of the whole ensemble.
+  // The check of a single member of an ensemble does not test writes. A load balancer runs that check often, and would drop
+  // every server if writes stalled in the whole ensemble.
   const bool standalone = survey.servers.size() == 1 && survey.servers[0].state.status.role == member_role::standalone;
   if (!alone || (standalone && writes_may_stall(survey))) probe_writes(with, survey);
 

@@ -25,7 +25,7 @@ std::string counter_remedy(const tree_node& znode) {
            "another parent znode";
   }
   const std::string word = shell_word(path);
-  // Without -r, the server rejects the delete if a contender has joined in the meantime.
+  // The advice forbids -r. A plain delete is safe, because the server rejects it if a contender has joined in the meantime.
   if (znode.stat.data_length == 0) {
     return fmt::format(
         "if it is a lock or an election, reset the counter: while the znode has no children, run zkr rm {} (never with "
@@ -42,7 +42,8 @@ std::string counter_remedy(const tree_node& znode) {
 }  // namespace
 
 void examine_counters(const std::vector<tree_node>& znodes, diagnosis& found) {
-  // A counter that has wrapped around looks like a new one in the parent's stat, but its children's names show it.
+  // Find the counters that have wrapped around. The parent's stat then looks like that of a new znode, but the children's
+  // names have negative sequence numbers.
   std::set<std::string_view> wrapped;
   for (const auto& one : znodes) {
     if (contender_number(node_name(one.path)).value_or(0) < 0) wrapped.insert(parent_path(one.path));

@@ -144,7 +144,8 @@ std::string advice_for_servers(const ensemble_timing& servers, double in_use, bo
   const server_timing quick{tick, std::floor(3000 / tick), std::ceil(now.init_limit * now.tick / tick)};
   if (quick.outage() >= now.outage()) return {};
   auto settings = fmt::format("syncLimit={}", quick.sync_limit);
-  if (tick < now.tick) {  // Two other limits count in ticks, and must not shrink.
+  // initLimit and the default maxSessionTimeout are multiples of tickTime, so the advice also keeps them from shrinking.
+  if (tick < now.tick) {
     const double most = servers.most_timeout < in_ms(duration::max()) ? servers.most_timeout : 20 * now.tick;
     settings = fmt::format("tickTime={}, {}, initLimit={} and maxSessionTimeout={}", tick, settings, quick.init_limit,
                            std::max(most, in_use));

@@ -309,7 +309,8 @@ void examine_data(const check_context& context, const data_survey& data, diagnos
     found.warn(fmt::format("{}", fmt::join(data.without_digests, ", ")),
                "data can be compared only by the number of znodes", "remove the setting digest.enabled=false");
   }
-  // The counter does not say which side is wrong. If the leader's data differs, all correct servers count mismatches.
+  // A server counts a mismatch when its digest differs from the leader's. That does not show which of the two is wrong: if
+  // the leader's data is damaged, all correct servers count mismatches.
   for (const auto& one : context.servers) {
     if (value_of(one.figures, "zk_digest_mismatches_count").value_or(0) <= 0) continue;
     const char* const what = "its data has differed from a leader's since it started (zk_digest_mismatches_count)";
@@ -361,7 +362,8 @@ void examine_servers(check_context& context, ensemble_survey survey, unsigned ce
     }
     if (mntr.forbidden() || conf.forbidden()) {
       untold.push_back(one.server.name);
-    } else if (!conf.problem.empty()) {  // After a failure, the later commands have the same problem.
+    } else if (!conf.problem.empty()) {
+      // conf is sent after mntr, so `conf.problem` also covers a failure of mntr.
       found.skip(fmt::format("the disks, file descriptors and tickTime of {}: {}", one.server.name, conf.problem));
     } else {
       skip_unreported(one, found);

@@ -159,7 +159,8 @@ class surveyor {
         one->same_as = first->server.name;
       }
     }
-    // A single address may be a load balancer. The server that has answered there is then also queried at its own address.
+    // Look for each configured server that the list lacks. If the list has only one address, look for all of them, because
+    // that address may be a load balancer, and the server behind it has to be queried at its own address too.
     for (const auto& entry : found_.config.servers) {
       if (all.size() == 1 || member_with(entry.id) == all.end()) sought_.push_back({entry});
     }
@@ -191,7 +192,8 @@ class surveyor {
   }
 
   void locate_sought() {
-    // The configuration has the plaintext port. It takes TLS too if the servers use client.portUnification.
+    // Whether this client can use the client ports in the configuration. They are plaintext ports, which accept TLS only with
+    // client.portUnification. A listed server that was reached by TLS on its configured port shows that this setting is on.
     const bool port_suits =
         !with_.tls || std::any_of(found_.servers.begin(), found_.servers.end(), [](const auto& one) {
           const auto own = own_client_address(one);
@@ -291,7 +293,7 @@ class surveyor {
 
   void query_unlisted(std::vector<std::size_t> asked, const std::vector<bool>& guessed) {
     auto& all = found_.servers;
-    // The listed servers are asked again, because the lag compares zxids of the same moment.
+    // Query the listed servers again, because computing the lag needs the zxids of all servers from the same moment.
     for (std::size_t i = 0; i < all.size(); ++i) {
       if (all[i].listed && all[i].state.serves()) asked.push_back(i);
     }
@@ -360,7 +362,8 @@ class surveyor {
     }
   }
 
-  /// Allows for a leader with leaderServes=no, which replies like a server that is outside the quorum.
+  /// If some servers are serving but none reports being the leader, marks the role of those that are not serving as unknown.
+  /// One of them may be a leader with leaderServes=no, which replies like a server outside the quorum.
   void doubt_hidden_leader() {
     const auto together = testing::judge(found_.members());
     if (together.leader || together.serving == 0) return;

@@ -27,8 +27,9 @@ struct surveyed_server {
   server_relation relation = server_relation::member;
   std::string same_as = {};  ///< The other name of an alias.
   bool listed = true;        ///< If false, it is a voter that the server list lacks.
-  bool presumed = false;     ///< Its ID was inferred only from the fact that no other server was left.
-  bool in_sync = false;      ///< It could not be examined, but the leader reports that all voters are in sync.
+  /// It did not report its ID, and got that of a configured server that was not found elsewhere.
+  bool presumed = false;
+  bool in_sync = false;  ///< It could not be examined, but the leader reports that all voters are in sync.
 
   /// False for an alias, whose state only repeats that of another entry.
   [[nodiscard]] bool is_distinct() const noexcept { return relation != server_relation::alias; }

@@ -42,7 +42,7 @@ std::vector<testing::member_status> ensemble_survey::members() const {
   using testing::member_role;
   std::vector<const surveyed_server*> counted;
   std::vector<testing::member_status> statuses;
-  // If no name can be resolved, the fault may well be on this host.
+  // If no host name was resolved, every role counts as unknown, because the fault may be in this host's DNS.
   const bool resolved = std::any_of(servers.begin(), servers.end(), [](const auto& one) { return one.state.located; });
   for (const auto& one : servers) {
     if (one.relation != server_relation::member) continue;
@@ -54,7 +54,8 @@ std::vector<testing::member_status> ensemble_survey::members() const {
   }
   if (testing::judge(statuses).serving == 0 || quorum_of(statuses) != quorum_state::lost) return statuses;
 
-  // A server is still serving, so the quorum counts as lost only if there is no doubt about the others.
+  // Too few servers seem to be up for a quorum, yet one is serving, which suggests that there is a quorum. So a server that
+  // is not serving counts as unknown, unless it is certainly down and the votes can be counted.
   const bool countable = config.servers.empty() ? sessions_stall : !config.weighted;
   for (std::size_t i = 0; i < counted.size(); ++i) {
     const auto& one = *counted[i];
@@ -68,7 +69,8 @@ std::vector<testing::member_status> ensemble_survey::members() const {
 quorum_state ensemble_survey::quorum() const {
   if (writes_stall) return quorum_state::lost;
   const auto counted = quorum_of(members());
-  // Without the membership, the listed servers may not be the voters. A new session needs a quorum.
+  // If the membership is unknown, the serving servers that were counted may not be voters. If no session opens either, which
+  // needs a quorum, the count is not trusted.
   return counted == quorum_state::present && sessions_stall && config.servers.empty() ? quorum_state::unknown : counted;
 }
 

@@ -57,7 +57,7 @@ int show_status(const connection_settings& with, const std::string& hosts, bool 
   const auto named = named_servers(with, hosts, "status");
   if (!named) return exit_status::usage;
   auto listed = query_states(with, *named);
-  // Scripts name a single server to find out whether it is the leader.
+  // If the list has a single server, fail unless it is the leader. Scripts use the exit status to find the leader.
   const bool is_lone_follower = listed.size() == 1 && !testing::judge({listed.front().state.status}).leader;
   auto survey = survey_ensemble(with, std::move(listed));
   if (writes_may_stall(survey)) probe_writes(with, survey);

@@ -200,7 +200,7 @@ class tree_acl_setter {
   std::size_t unlisted_ = 0;
   std::size_t problems_ = 0;
   std::string problem_lines_;
-  request_window window_{500};  ///< It fails with an error that is not specific to one znode.
+  request_window window_{500};  ///< Also holds the error that ends the whole run, as opposed to one znode's error.
 };
 
 bool names_a_chroot(std::string_view servers) {

@@ -147,7 +147,7 @@ call_options wait_of(const connection_settings& with) { return {.timeout = with.
 
 int say_usage(std::string_view what) { return exit_with(exit_status::usage, "config: {}", what); }
 
-/// Reads `generation`, or the current one if it is 0, in which case it stores the number there.
+/// Reads the content of `generation`. If `generation` is 0, reads the current generation and stores its number in `generation`.
 result<config_content> read_generation(config_store& store, const std::string& path, std::uint64_t& generation,
                                        const call_options& wait) {
   if (generation != 0) return store.content(generation, wait);
@@ -163,7 +163,7 @@ result<config_content> read_generation(config_store& store, const std::string& p
       return error(errc::no_node, "config", path, "no configuration has been published at this path");
     const bool is_repeated = std::exchange(generation, history->front().number) == history->front().number;
     auto content = store.content(generation, wait);
-    // A publication may have pushed this generation out of the history meanwhile.
+    // Retry after no_node, because a new publication may have deleted this generation since the history was read.
     if (content || content.error().code() != errc::no_node || is_repeated) return content;
   }
 }
@@ -300,7 +300,7 @@ void add_set(CLI::App& config, command_line& line) {
   });
 }
 
-/// Prints warnings and errors on standard error.
+/// Reads and parses the file to publish. Prints warnings and errors on standard error, and returns nothing after an error.
 std::optional<config_content> read_config_file(const arguments& given) {
   const auto text = read_text_file(given.file, max_data_bytes);
   if (!text) return std::nullopt;

@@ -349,7 +349,8 @@ result<config_file> read_by_name_and_content(std::string_view text, std::string_
   if (format == config_format::json || starts_like_json(text)) return detected;
   const bool is_output_of_get = format_config(detected->content) == text;
   if (!named) {
-    // In a .env file, a value that starts with a quote and is rejected has a mistake in its quotes.
+    // The file is invalid in the format of its name. Accept it as output of `zkr config get`, unless it is a .env file with
+    // a quoted value or shell syntax. Such a file more likely has a mistake, which the user should see.
     const bool has_quote = format == config_format::env && (has_part(text, "=\"") || has_part(text, "='"));
     const bool is_script = format == config_format::env &&
                            (find_config_line(text, is_shell_assignment) != 0 || has_part(text, "; export "));

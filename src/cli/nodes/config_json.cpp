@@ -27,8 +27,8 @@ result<config_content> content_of_members(const nlohmann::json& object) {
   return content;
 }
 
-/// json_line() adds a field KEY_base64 beside each value that is not UTF-8. A key of that name is listed in "content_base64" too, so
-/// that the parser can tell it from such a field.
+/// json_line() adds a field KEY_base64 beside each value that is not UTF-8. If the configuration has a real key of that
+/// name, config_json() also lists the key in "content_base64", so that the parser does not drop it as an added field.
 constexpr std::string_view added_suffix = "_base64";
 
 bool looks_added(const config_content& content, const std::string& key) {

@@ -71,7 +71,7 @@ int tree(client& with, const connection_settings& settings, const std::string& p
 
 using action = int (*)(client&, const connection_settings&, const std::string&, form);
 
-/// Returns the argument PATH.
+/// Adds the subcommand `name`, which connects and calls `what`. Returns the subcommand's argument PATH.
 CLI::Option* add(CLI::App& app, command_line& line, const char* name, const char* meaning, action what) {
   struct arguments {
     std::string path = "/";
@@ -82,7 +82,8 @@ CLI::Option* add(CLI::App& app, command_line& line, const char* name, const char
   auto* const path = add_path(*command, given->path);
   command->add_flag("--json", given->json, "Print JSON");
   line.on(command, [&line, given, what, path, name] {
-    // With an unset DIR, `for x in $(zkr ls $DIR); do zkr rm -r "$DIR/$x"; done` would delete everything.
+    // In a script, PATH does not default to the root. Otherwise, with an unset DIR, `for x in $(zkr ls $DIR); do zkr rm -r
+    // "$DIR/$x"; done` would delete everything.
     if (path->count() == 0 && ::isatty(STDOUT_FILENO) == 0)
       return exit_with(exit_status::usage, "{}: PATH is required unless the output is a terminal; give / for the root",
                        name);

@@ -197,7 +197,7 @@ std::string check(const removal_arguments& given) {
   return given.version != any_version && given.paths.size() > 1 ? "rm: --version can be used with only one PATH" : "";
 }
 
-/// Returns the paths that can be deleted without asking an owner, and passes the error of each other one to `reject`.
+/// Returns the paths on which no running process relies. For each other path, passes an error to `reject`.
 template <typename Reject>
 std::vector<std::string> paths_not_in_use(in_use_check& users, client& with, const std::vector<std::string>& paths,
                                           const Reject& reject) {
@@ -205,7 +205,7 @@ std::vector<std::string> paths_not_in_use(in_use_check& users, client& with, con
   request_window window;
   for (const std::string& path : paths) {
     const auto take = [&](const result<stat_t>& stat) {
-      // Deleting a znode needs no permission on that znode.
+      // Continue after no_auth, because deleting a znode needs a permission only on its parent.
       if (!stat && code_of(stat) != errc::no_auth)
         return reject(error(code_of(stat), "remove", path, stat.error().detail()));
       const auto checked = users.check(znode_action::remove, path, stat.value_or(stat_t()));

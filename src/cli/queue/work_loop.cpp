@@ -31,8 +31,8 @@ class work_loop final : public command_loop {
   /// How often --until-empty checks whether other workers have finished the remaining tasks.
   static constexpr duration empty_poll = 200ms;
   static constexpr duration backlog_poll = 1s;  ///< The interval of that check while tasks are ready.
-  /// After this many checks, the worker calls try_take() once. That call does the cleanup if the worker in charge of it has
-  /// stalled, and fails if a quota is full.
+  /// After this many checks for an empty queue, the worker cancels its take() and calls try_take() once. try_take() cleans
+  /// up the queue if the worker in charge of that has stalled. It also fails if a quota is full, instead of waiting.
   static constexpr int polls_per_try = 10;
 
   /// The state of a pending take() with --until-empty.
@@ -53,7 +53,8 @@ class work_loop final : public command_loop {
 
   int begin() override {
     bool tries_first = false;
-    if (settings_.until_empty) {  // a mistyped path would look like a queue whose work is done
+    // Fail if the queue does not exist, because a mistyped path would otherwise look like a queue whose work is done.
+    if (settings_.until_empty) {
       const auto found = work_queue(client_, settings_.queue).status(request_wait());
       if (!found) return print_error(found.error());
       tries_first = found->ready == 0;
@@ -75,7 +76,9 @@ class work_loop final : public command_loop {
       return;
     }
     auto wait = remaining_wait();
-    if (settings_.until_empty) {  // Unlike try_take(), take() shares transactions with other workers.
+    // Even with --until-empty, call take(), which unlike try_take() shares transactions with other workers. on_polled()
+    // cancels the call once the queue is empty.
+    if (settings_.until_empty) {
       wait.stop = taking_.emplace(polled_take{}).cancel.get_token();
       look_again_at_ = boot_clock::now() + empty_poll;
     }
@@ -156,8 +159,8 @@ class work_loop final : public command_loop {
 
   void on_command_end(const command_end& end) {
     storing_.emplace();
-    // A termination shortly before --time-limit counts as a timeout too. The claim's own time limit started a little
-    // earlier, so the claim can be at risk first.
+    // A termination shortly before --time-limit counts as a timeout too. The time limit of the task's claim started a little
+    // before the command did, so the claim's lease can be at risk, and terminate the command, just before --time-limit.
     if (end.terminated && boot_clock::now() + warn_before() / 2 >= attempt_->limit) {
       give_up("the task exceeded its time limit", after_failure::retry);
     } else if (end.terminated) {
@@ -172,7 +175,8 @@ class work_loop final : public command_loop {
     } else if (end.status != 0) {
       give_up(fmt::format("the command exited with status {}", end.status),
               end.status == settings_.reject_status ? after_failure::dead_letter : after_failure::retry);
-    } else {  // without --timeout, the call ends with the session at the latest
+    } else {
+      // Without --timeout, async_finish() gets no time limit. It still ends when the session does.
       attempt_->task.async_finish(
           {}, on_loop([this](const auto& stored) { on_finished(stored); }),
           {.timeout = std::max(connection_.timeout.value_or(duration::max()), release_timeout)});
@@ -184,7 +188,7 @@ class work_loop final : public command_loop {
       print_message("task {} succeeded, but may run again: {}", attempt_->task.id(),
                     printable(stored.error().message()));
     }
-    // Stop the worker if it may not store results, because the next task would run in vain too.
+    // Stop the worker if the ACL forbids it to store results, because the result of the next task would be lost too.
     if (!stored && stored.error().code() == errc::no_auth) fail(exit_status::failure);
     end_attempt();
   }
@@ -219,7 +223,7 @@ class work_loop final : public command_loop {
   }
 
   void on_background_error(const error& problem) override {
-    // on_given_up() already reports it if this worker's own task becomes a dead letter.
+    // Do not print that this worker's own task has become a dead letter, because on_given_up() prints that.
     const bool is_own_dead_letter = storing_ && problem.code() == errc::cancelled &&
                                     problem.detail().starts_with(fmt::format("task {} ", attempt_->task.id()));
     if (!is_own_dead_letter) command_loop::on_background_error(problem);

@@ -20,7 +20,8 @@ struct work_settings {
   std::vector<std::string> command;
 };
 
-/// Checks the ACLs, and that the path is not a job's. Without --acl, it sets the queue's own ACL. @return an exit status.
+/// Checks the ACLs, and that the path is not part of a scheduled job or of another queue. Without --acl, it chooses
+/// `queue.acl`. @return an exit status.
 int prepare_queue(const client& with, const connection_settings& settings, work_queue_options& queue,
                   const call_options& wait);
 

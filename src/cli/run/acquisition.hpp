@@ -39,8 +39,9 @@ struct acquisition {
   holder_place place = holder_place::queue;
   bool checks_leftover_paths = true;  ///< See check_for_leftover_paths().
   blockers blocked_by = {};
-  /// The holders with which the call can share the lock. If this process runs under one of them, a later writer could block
-  /// the call forever. The call then uses `start_nested`, which fails with `cancelled` instead of waiting.
+  /// The holders with which this call can share the lock. If this process runs under the COMMAND of such a holder, waiting
+  /// could deadlock: the call would wait for a queued writer, the writer for the holder, and the holder for the call. The
+  /// call then uses `start_nested`, which fails with `cancelled` instead of waiting.
   blockers shares_with = {};
   decltype(start) start_nested = {};
 };
@@ -60,7 +61,8 @@ using recipes::wait_mode;
 [[nodiscard]] acquisition job_acquisition(const scheduled_job_options& options, const contender_options& contender,
                                           recipes::job_wait how, bool has_host_zone,
                                           const std::shared_ptr<job_run>& run);
-/// Tries once, and then waits for what is left of `limit`. As in flock(1), a short limit does not fail on a free lock.
+/// Tries once with `trying`. If the lock is taken, waits with `waiting` for what is left of `limit`. The first try is not
+/// bound by `limit`, so a free lock is acquired however short `limit` is, as in flock(1).
 [[nodiscard]] acquisition try_then_wait(const acquisition& trying, const acquisition& waiting, duration limit);
 
 }  // namespace zkr::cli

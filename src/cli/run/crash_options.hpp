@@ -14,8 +14,8 @@ void add_crash_options(CLI::App& command, connection_settings& connection);
 
 /// Checks those options, and prints what is wrong. Call it before the supervisor is forked. @return an exit status.
 ///
-/// The lock on a session file shows only that the previous tool is dead, not that its command is. This function
-/// therefore also locks FILE.lock, with a descriptor that all descendants inherit.
+/// A free lock on the session file shows that the previous zkr has exited, but its command may still be running. This
+/// function therefore also locks FILE.lock, with a descriptor that the command and all its descendants inherit.
 [[nodiscard]] int prepare_crash_options(const connection_settings& connection);
 
 /// Connects a client that has a companion process. If none can be started, prints a warning and connects without.

@@ -17,9 +17,8 @@ enum class end_reason {
 
 /// Prints the events of an election or a lock, as text or as JSON lines (see docs/reference/formats.md).
 ///
-/// The tool and its command rely on a renewal only after its line has been printed. If the reader has not consumed a
-/// line by the announced end of the lease, the write counts as failed, because no process may work under the grant any
-/// more.
+/// The tool and its command use a renewed lease only after the line about the renewal has been printed. If the reader stalls, a
+/// write waits only until the lease end that was last announced. It then fails, because the work has to stop at that time.
 class event_printer {
  public:
   enum class style { silent, text, events };

@@ -57,8 +57,8 @@ result<participant> await_handoff(leader_election& election, const handoff_argum
   }
 }
 
-/// Waits until the handoff request is deleted. After a timeout or a signal, the library deletes it in the background, and
-/// closing the client would not wait for a reconnect.
+/// Waits until the handoff request is deleted. After a timeout or a signal, the library deletes the request in the
+/// background. If the client were closed while it is disconnected, the request would stay until the session expires.
 void await_request_removal(client& with, std::int64_t session, const std::string& election) {
   const auto request = recipes::handoff_path(election);
   const auto deadline = boot_clock::now() + std::chrono::seconds(5);

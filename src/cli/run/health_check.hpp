@@ -31,9 +31,9 @@ void add_check_options(CLI::App& command, health_check_settings& check, const st
 
 /// Runs the command of --check periodically, and tracks whether the process is healthy.
 ///
-/// A process is active while it leads or is registered. It then stays healthy through a few failures, because giving up
-/// interrupts its work. Otherwise it is healthy only if its latest check has passed, because it could become active at
-/// any moment.
+/// A process is active while it leads or is registered. An active process stays healthy through a few failed checks, because
+/// giving up interrupts its work. An inactive process is healthy only if its latest check has passed, because it could
+/// become active at any moment.
 class health_check {
  public:
   /// @param consequence  follows "so" in the message about a failed check.

@@ -21,8 +21,9 @@ struct run_end {
 void abandon_run(job_run& run, int status, duration timeout);
 /// Says why a successful call has not run the command, if the job is paused or `verbose` is true.
 void explain_no_run(client& with, const holder_settings& settings, bool verbose, const call_options& wait);
-/// Whether the run that was just recorded belongs to another scheduled time, so that this call's own run is still to come. A
-/// failed run counts only if it has used up a `zkr job retry`, because it would otherwise be due again.
+/// Whether the run that was just recorded was for another scheduled time than the one for which this call was started. The
+/// call then still has to make its own run. After a failed run, this is true only if `zkr job retry` had requested that run.
+/// Any other failed run would be due again, and the call would repeat it.
 [[nodiscard]] bool has_run_other_firing(const operations& on, const holder_settings& settings, job_outcome outcome,
                                         const call_options& wait);
 

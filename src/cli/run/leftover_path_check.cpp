@@ -12,8 +12,7 @@
 namespace zkr::cli {
 namespace {
 
-/// Whether a znode seems to have been created for this lock. An application's own znode usually has data, and an older
-/// znode has had children deleted.
+/// Whether a znode seems to have just been created for this lock: it has no data, and none of its children was ever deleted.
 bool looks_new(const stat_t& stat) { return stat.data_length == 0 && stat.cversion == stat.num_children; }
 
 bool is_first_contender(std::string_view path) {

@@ -18,8 +18,8 @@ std::optional<duration> span_or_seconds(const std::string& text) {
   return parse_duration(text.substr(0, point) + fraction + "ns");
 }
 
-/// --try, --wait and --timeout all limit the wait. A typed option overrides a default. Otherwise they take precedence
-/// in this order.
+/// Decides which of --try, --wait and --timeout limits the wait for the lock. An option on the command line wins over a
+/// default. Otherwise --try wins over --wait, and --wait over --timeout.
 void resolve_wait_limit(wait_options& settings, const command_line& line) {
   auto& wait = settings.lock_wait;
   if (settings.only_try && (line.is_typed("--try") || !line.is_typed("--wait"))) {

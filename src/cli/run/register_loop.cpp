@@ -21,7 +21,8 @@ using namespace std::chrono_literals;
 
 /// The time that the command has between SIGTERM and SIGKILL if its registration is permanently lost.
 constexpr duration grace = 5s;
-/// How long a stop signal waits for the deletion of the znode. It counts towards the time that a service manager gives the command.
+/// How long the tool waits for the deletion of the znode before it forwards a stop signal to the command. The wait is short,
+/// because it uses up a part of the time that a service manager allows for stopping.
 constexpr duration withdrawal_wait = 1s;
 /// A registration that takes this long is probably waiting for another session's znode.
 constexpr duration rival_suspicion = 1s;
@@ -140,7 +141,7 @@ void register_loop::look_for_rival() {
 
 void register_loop::start_registering() {
   auto done = on_loop([this](result<registration> end) { on_registered(std::move(end)); });
-  // --timeout limits only the first registration, as without a check.
+  // --timeout limits only the first registration, and not those that follow a failed health check.
   call_options wait{.timeout = has_registered_ ? std::nullopt : remaining_wait().timeout,
                     .stop = attempt_.emplace().get_token()};
   if (!service_) {

@@ -39,7 +39,8 @@ class rival_search {
     return std::move(listed->names);
   }
 
-  /// Only the first znodes of each `family` are read, because an application may keep thousands of persistent ones here.
+  /// Whether the znode at `path` is ephemeral or unreadable, and so may be a live contender. `family` is the pattern of its name.
+  /// Only 16 znodes of each family are read, because an application may keep thousands of persistent znodes in the lock's path.
   bool is_live(const std::string& path, const std::string& family) {
     constexpr int most_reads = 16;
     if (!found_ || reads_[family] == most_reads) return false;

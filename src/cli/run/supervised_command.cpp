@@ -14,7 +14,8 @@
 namespace zkr::cli {
 
 std::optional<time_point> lease_watch::valid_until() {
-  const auto until = grant_.valid_until();  // read first: the value is valid only if held() is true afterwards
+  // Read the lease's end before held(), because the value is valid only if the grant is still held afterwards.
+  const auto until = grant_.valid_until();
   if (!grant_.held() || grant_.lost().stop_requested()) return std::nullopt;
   if (const auto before = std::exchange(known_end, until); before != until && on_change) on_change(before, until);
   return until;
@@ -91,7 +92,8 @@ supervised_command::event supervised_command::read_reports(command_end& end) {
                .interrupt = report->signal};
         if (std::exchange(survivors_, survivors::none) != survivors::none) {
           print_message("the remaining processes of the command have exited");
-          // The surviving processes may have overlapped with the next holder.
+          // If the resource was lost meanwhile, the run does not count as complete, because the processes that survived
+          // SIGKILL may have run at the same time as the next holder.
           if (!holds_resource()) end.terminated = true;
         }
         running_ = false;

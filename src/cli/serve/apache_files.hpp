@@ -11,8 +11,9 @@ namespace zkr::cli {
 [[nodiscard]] std::string apache_problem_with_zoo_cfg(const std::filesystem::path& file);
 [[nodiscard]] std::string apache_problem_with_myid(const std::filesystem::path& file);
 
-/// Returns a message if a comment has become a part of the name of a new data directory. This applies to the bundled
-/// server too. A directory that has such a name is accepted, because it may hold the data.
+/// Returns a message if `value`, a directory in zoo.cfg, contains a comment, quotes, a leading ~ or a variable. Apache
+/// ZooKeeper and the bundled server would take these literally, and create a directory with that name. If the directory
+/// exists already, it is accepted, because it may hold the data.
 [[nodiscard]] std::string problem_with_directory(std::string_view key, const std::string& value);
 
 }  // namespace zkr::cli

@@ -48,7 +48,8 @@ std::optional<tls_options> tls_for_member(const testing::member_config& config, 
     tls.ca_file = pem_store(config, "ssl.trustStore");
     if (tls.ca_file.empty()) tls.ca_file = pem_store(config, "ssl.keyStore");
     if (tls.ca_file.empty()) return with.tls;
-    // The query only asks a local process for its role, and a certificate need not name the address it listens on.
+    // Skip the check of the host name. The query only asks a local process for its role, and the server's certificate need
+    // not name the address on which the server listens.
     tls.check_names = false;
   }
   return tls;
@@ -114,7 +115,7 @@ std::string problem_with_files_of(const ensemble_member& one) {
   }
   for (const char* key : {"dataDir", "dataLogDir"}) {
     const std::string commented = problem_with_directory(key, one.config().value(key));
-    // The name of the ensemble's own directory may contain a number sign.
+    // If the member's own directory has a # in its path, a # in dataDir or dataLogDir is not taken for a comment.
     if (problem.empty() && !commented.empty() && one.directory().string().find('#') == std::string::npos)
       return fmt::format("{}/zoo.cfg: {}", one.directory().string(), commented);
   }
@@ -181,7 +182,8 @@ class starter {
 
   /// Whether the voters have a leader, or can elect one during this start, without those that lack their logs.
   [[nodiscard]] bool others_can_elect() const {
-    // Empty servers count only in a new ensemble. Otherwise they could elect a leader that lacks the missing logs' writes.
+    // A server without data counts only if no voter has data, as in a new ensemble. Otherwise such servers could elect a
+    // leader that lacks the committed writes in the missing logs.
     const bool is_unused = count(votes_with_data) == 0;
     const auto here = static_cast<std::size_t>(std::ranges::count_if(members_, [&](const auto& other) {
       const bool starts =
@@ -194,7 +196,8 @@ class starter {
   /// Says why the voter must not start, because the ensemble could lose committed writes. Returns "" if it may.
   [[nodiscard]] std::string problem_with_data_of(const ensemble_member& one) const {
     const std::string data = one.config().value("dataDir");
-    // Reject a needless --new. If the option stayed in a start script, the server could vote after the loss of its disk.
+    // Reject --new if all voters have their data. If the option stayed in a start script, a server that later loses its disk
+    // would vote with an empty tree.
     if (is_new_ && count([](const auto& any) { return any.votes() && !(any.has_snapshot() && any.has_log()); }) == 0)
       return fmt::format("member {} has data; start it without --new", one.number());
     if (is_new_) return {};
@@ -209,8 +212,8 @@ class starter {
     }
     std::error_code none;
     const bool never_ran = exists(one.directory() / "data/initialize", none) && !exists(one.log(), none);
-    // A committed write may be only on the disks of a quorum, so it can be lost if that many data directories are
-    // missing.
+    // Refuse if a quorum of the voters have no data directory. A committed write may have been stored only on those servers,
+    // and would then be lost.
     if (one.lacks_data_directory() && !never_ran &&
         count([](const auto& any) { return any.votes() && any.lacks_data_directory(); }) >= majority()) {
       return fmt::format(
@@ -218,7 +221,8 @@ class starter {
           "restore a backup. To accept the loss, give --new",
           one.number(), data);
     }
-    // The files of `init` look the same in a new ensemble and on a replaced disk. Only in the second case is there a leader.
+    // A server that has only the files of `zkr ensemble init` may belong to a new ensemble, or may have a replaced disk.
+    // Without --new, assume a replaced disk, and start the server only if the other voters can form a quorum without it.
     if (!one.needs_data_to_vote() || one.has_snapshot() || !exists(one.initialize_file(), none)) return {};
     const auto here = count([](const auto& any) { return any.votes() && any.has_snapshot(); });
     if (here >= majority() || reaches_quorum(remote_voters(), majority() - here)) return {};
@@ -261,8 +265,8 @@ class starter {
     if (testing::judge(of_running(answers)).leader) return turn::now;  // there is a leader, so it can only follow
     const auto with_data = count(votes_with_data);
     if (with_data == 0) return turn::now;
-    // This member may have been in the quorum that committed a write. Any quorum of the others includes a member that
-    // has that write, so wait for them to elect a leader.
+    // This member may have lost its copy of a committed write. Any quorum of the members with data still includes a member
+    // that has the write, so wait for them to elect a leader.
     if (with_data >= majority()) return count(runs_with_data) >= majority() ? turn::later : refuse();
     const auto empty = count([](const auto& one) { return one.votes() && !one.has_data() && member_runs(one); });
     if (empty + 1 < majority()) return turn::now;
@@ -323,7 +327,7 @@ class starter {
     const auto needs_log = [](const ensemble_member& one) { return member_runs(one) && lacks_logs(one); };
     if (serving == answers.end() || count(needs_log) == 0) return;
     query_.cause_transaction(static_cast<std::size_t>(serving - answers.begin()), std::chrono::seconds(10));
-    // The reply needs only a quorum, so a follower may write its log later.
+    // Wait for the logs. The transaction commits once a quorum has logged it, so a follower may write its log later.
     for (int waits = 0; waits < 100 && count(needs_log) > 0; ++waits)
       std::this_thread::sleep_for(std::chrono::milliseconds(50));
     for (const auto& one : members_) {
@@ -423,7 +427,7 @@ void member_query::cause_transaction(std::size_t index, duration timeout) const 
   connection_settings with;
   with.tls = tls_[index];
   auto session = open_probe_session(with, {.name = one.address(), .port = one.port(), .host = one.address()}, timeout);
-  // With localSessionsEnabled, a new session is not a transaction.
+  // Also send a transaction, because with localSessionsEnabled the servers do not log a new session.
   if (session) (void)session->commit(transaction().check("/", any_version));
 }
 

@@ -202,7 +202,8 @@ std::string quorum_problem(const char* which, const detail::published_config& co
       which, voters - missing.size(), voters, voters / 2 + 1, fmt::join(missing, ", "));
 }
 
-/// Returns a message if `next` assigns one address to two listeners, or "". A server.N line need not have a client port.
+/// Returns a message if `next` assigns one address to two listeners, or "". If a server.N line has no client port, the port
+/// on which that server was reached is taken from `serving`.
 std::string address_problem(const detail::published_config& next, const serving_voters& serving,
                             const host_matcher& hosts) {
   std::vector<std::pair<std::int64_t, detail::host_and_port>> taken;
@@ -317,8 +318,8 @@ int reconfigure(connection_settings with, const reconfig_arguments& given) {
     if (line.starts_with("server.") && !add_server_line(line, kept)) return reject_reconfig("cannot parse " + line);
   }
   host_matcher hosts(lines, kept, with.timeout.value_or(default_query_timeout));
-  // Running servers never share an address. If they seem to, the names resolve differently for them, as with forwarded
-  // ports, so compare only the names.
+  // The servers of the current configuration are running, so they cannot share an address. If they seem to, this host
+  // resolves their names differently than they do, as with forwarded ports. Compare only the names then.
   if (!address_problem(current, {}, hosts).empty()) hosts = {};
   if (!with.tls) keep_client_addresses(lines, kept, current, hosts);
   lines.insert(kept.begin(), kept.end());  // An added line replaces the current one with its ID.

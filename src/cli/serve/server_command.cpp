@@ -45,8 +45,8 @@ int usage(std::string_view problem) {
   return exit_with(exit_status::usage, "{}; see zkr server --help", printable(problem));
 }
 
-/// If the server may not create its directories, a missing one means that a disk is not mounted. The server would then
-/// serve an empty tree.
+/// Returns false, and prints why, if the server may not create its data directories and one is missing. That usually means
+/// that a disk is not mounted, and the server would serve an empty tree.
 bool has_its_folders(const backend::server_settings& asked) {
   if (asked.make_folders || asked.server.data_dir.empty()) return true;
   const auto files = backend::make_posix_file_system();
@@ -84,8 +84,8 @@ int wait_for_stop_signal(const sigset_t& awaited, const std::function<void()>& r
 
 int serve(const backend::configuration& from, const server_request& asked) {
   if (!has_its_folders(from.settings())) return exit_status::failure;
-  // The main malloc arena grows by 128 KiB at a time, but that of another thread by only a page (mallopt(3)). Only one
-  // thread allocates much, so a single arena causes little contention.
+  // Make all threads use the main malloc arena, which grows by 128 KiB at a time. Another thread's own arena would grow by
+  // only a page at a time (mallopt(3)). A single arena causes little contention, because only one thread allocates much.
   platform::use_one_arena();
   server_options options = from.options();
   if (options.tls && load_tls() != exit_status::ok) return exit_status::failure;
@@ -108,7 +108,8 @@ int serve(const backend::configuration& from, const server_request& asked) {
                      listening ? "; see --port and --address" : "");
   }
   std::string says = fmt::format("listening on {}{}\n", started->connect_string(), options.only_tls ? ", by TLS" : "");
-  if (detail::host_and_port{options.address, 0}.is_wildcard()) {  // Scripts connect to the address in the first line.
+  // The wildcard address gets a line of its own, because scripts connect to the address in the first line.
+  if (detail::host_and_port{options.address, 0}.is_wildcard()) {
     says += fmt::format("also listening on all other addresses of this host, as {}:{}\n",
                         options.address.find(':') == std::string::npos ? "0.0.0.0" : "[::]", started->port());
   }

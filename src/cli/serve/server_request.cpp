@@ -51,7 +51,8 @@ std::string listed(const std::set<std::string>& keys) {
   return list.empty() ? "none" : list;
 }
 
-/// Returns false for standard input and pipes, which are empty when they are read again. The caller logs a missing file.
+/// Returns false for standard input and pipes, which are empty when they are read again. Returns true for a missing file, so
+/// that the caller tries to read it and logs the error.
 bool can_be_reloaded(const std::string& file) {
   std::error_code ignored;
   return !file.empty() && file != "-" && !std::filesystem::is_other(file, ignored);

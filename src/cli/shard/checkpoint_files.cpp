@@ -66,7 +66,8 @@ result<void> checkpoint_files::maintain() {
     if (::mkdir(directory_.c_str(), 0700) != 0 && errno != EEXIST) return directory_error(directory_);
     detail::descriptor opened(::open(directory_.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
     if (!opened || ::fstat(opened.get(), &found) != 0) return directory_error(directory_);
-    errno = EEXIST;  // another user may have taken the name
+    // directory_error() reports this errno if another user owns the directory.
+    errno = EEXIST;
     if (found.st_uid != ::geteuid()) return directory_error(directory_);
     ::flock(opened.get(), LOCK_SH | LOCK_NB);  // systemd-tmpfiles skips a locked directory
     if (store_within_) {
@@ -80,7 +81,8 @@ result<void> checkpoint_files::maintain() {
   }
   read_renames();
   if (boot_clock::now() < next_touch_) return {};
-  next_touch_ = boot_clock::now() + std::chrono::minutes(1);  // other cleaners go by the age of a file
+  // Touch the files once a minute, because some cleaners of the temporary directory ignore its lock and delete files by age.
+  next_touch_ = boot_clock::now() + std::chrono::minutes(1);
   ::futimens(lock_.get(), nullptr);
   for (std::filesystem::directory_iterator file(directory_, ignored), end; file != end; file.increment(ignored)) {
     ::utimensat(AT_FDCWD, file->path().c_str(), nullptr, AT_SYMLINK_NOFOLLOW);
@@ -119,7 +121,8 @@ result<std::string> checkpoint_files::write(const partition& owned) {
   const auto stored = owned.checkpoint();
   auto path = path_of(owned);
   const detail::descriptor file(::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-  if (file) errno = ENOSPC;  // the reason for a short write
+  // A short write sets no errno, so report it as a full disk.
+  if (file) errno = ENOSPC;
   if (!file || ::write(file.get(), stored.data(), stored.size()) != std::ssize(stored))
     return error(errc::io_error, "write the checkpoint file", path, std::strerror(errno));
   read_renames();

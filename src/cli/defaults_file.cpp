@@ -69,7 +69,8 @@ class defaults_reader final : public CLI::ConfigINI {
       for (const std::string& value : *values) hide_secrets_of(value);
       if (*command != &app_ && !(*command)->parsed()) continue;
       if (*command == &app_ && option.check_lname("servers") && inherits_servers()) continue;
-      if (is_switched_off(option, *values) || is_overridden(option)) continue;  // The parser would report conflicts.
+      // Drop the line if the parser could only report it as a conflict with another option.
+      if (is_switched_off(option, *values) || is_overridden(option)) continue;
       CLI::ConfigItem& item = chosen[&option];
       item.parents = entry.section;
       item.name = entry.key;
@@ -78,7 +79,7 @@ class defaults_reader final : public CLI::ConfigINI {
     std::map<std::size_t, CLI::ConfigItem> by_line;
     const auto is_given = [&chosen](const CLI::Option* one) { return one->count() != 0 || chosen.contains(one); };
     for (auto& [option, item] : chosen) {
-      // A default that refines another option applies only to the calls that have that option.
+      // If an option requires other options, its default applies only if those are set too, on the command line or in the file.
       if (std::ranges::all_of(option->get_needs(), is_given)) by_line.emplace(first_lines[option], std::move(item));
     }
     std::vector<CLI::ConfigItem> in_order;
@@ -104,10 +105,11 @@ class defaults_reader final : public CLI::ConfigINI {
            std::find(off.begin(), off.end(), detail::ascii_lower(values.front())) != off.end();
   }
 
-  /// Whether a typed option excludes this default. Only typed options have values while the parser reads the file.
+  /// Whether an option on the command line excludes `option`, so that the default for `option` is dropped. While the parser
+  /// reads the file, only the options from the command line have a count().
   static bool is_overridden(const CLI::Option& option) {
-    // The command line never overrides these defaults. If one were dropped, the command would make a write that the file
-    // forbids, or use a different recipe than its peers.
+    // The defaults for these options are never dropped, so the parser reports the conflict. Without such a default, the command
+    // would make a write that the file forbids, or would use a different recipe than the other processes on its path.
     constexpr std::array binding{"claim",   "dry-run", "observe", "own-pattern",
                                  "permits", "service", "shared",  "version"};
     return std::ranges::none_of(binding, [&option](const char* name) { return option.check_lname(name); }) &&
@@ -159,7 +161,7 @@ class defaults_reader final : public CLI::ConfigINI {
       if (prefix == std::string_view("-") && entry.key.size() != 1) continue;
       const CLI::Option* const option = command.get_option_no_throw(prefix + entry.key);
       if (option == nullptr) continue;
-      // CLI11 2.6.2 also returns global options.
+      // Skip a global option, which CLI11 2.6.2 also returns when it searches a subcommand.
       if (&command != &app_ && option == app_.get_option_no_throw(prefix + entry.key)) continue;
       if (!option->get_configurable())
         return error_in_line(entry.line, fmt::format("'{}' cannot be set in a file", entry.key));

@@ -40,8 +40,8 @@ struct option_group {
 [[nodiscard]] std::string value_name(const CLI::Option& option);
 [[nodiscard]] std::string explanation_of(const CLI::Option& option, help_form form);
 
-/// A command's footer has its notes, and ends with "Examples:". A subcommand takes its examples from its parent's if it
-/// has none of its own.
+/// Returns the lines that follow "Examples:" in the command's footer. The text before that title is the command's notes. A
+/// subcommand without examples gets those lines of its parent's examples that name the subcommand.
 [[nodiscard]] std::string examples_of(const CLI::App& command);
 [[nodiscard]] std::string notes_of(const CLI::App& command, help_form form);
 

@@ -56,7 +56,8 @@ struct partition_job {
 
 class shard_loop final : public command_loop {
  public:
-  /// @param factory  is set by run(). It must outlive the supervisors, and so this object.
+  /// @param factory  receives the supervisor factory when run() starts it. The factory must outlive the supervisors
+  /// that this object owns, so the caller owns the factory.
   shard_loop(const connection_settings& connection, const shard_settings& settings, const inherited_signals& signals,
              std::optional<supervisor_factory>& factory)
       : command_loop(connection, {.command = {settings.command, signals, command_kind::detached},
@@ -113,7 +114,7 @@ class shard_loop final : public command_loop {
   }
 
   void on_background_error(const error& problem) override {
-    // The settings allow no lease, so the library has left the group.
+    // With this error, the library reports that it cannot get a lease under these settings, and has left the group.
     if (problem.code() == errc::invalid_argument) {
       is_member_ = false;
       if (!leaving_) leave(print_error(problem));
@@ -269,10 +270,12 @@ class shard_loop final : public command_loop {
   checkpoint_files files_;
   std::optional<partition_group> group_;
   subscription config_watch_;
-  time_point recreated_by_ = no_deadline;  ///< Set while the group does not exist.
+  /// While the group is deleted, the time at which the tool gives up unless the group has been recreated.
+  time_point recreated_by_ = no_deadline;
   std::list<partition_job> jobs_;
   std::optional<int> leaving_;  ///< The exit status. It is set as soon as the tool starts to leave.
-  bool is_member_ = false;      ///< From the end of the join until the tool stops waiting for the drain.
+  /// True from a successful join until the tool stops waiting for the handoff of its partitions.
+  bool is_member_ = false;
   /// The releases that the server has not confirmed yet, by partition and fencing token.
   std::map<std::pair<int, std::int64_t>, checkpoint_files::fate> releases_;
   time_point exit_by_ = no_deadline;

@@ -16,8 +16,9 @@ result<std::optional<config_status>> read_config_status(client& with, const std:
   const auto index = own->data.empty() ? std::nullopt : recipes::parse_index(own->data);
   auto children = with.children(path);
   if (!children) return std::move(children).error();
-  // Find out whether the store has ever had an index. The first publication creates its pieces before it writes the index,
-  // so pieces alone prove nothing. In a copied store, the index has version 0 too.
+  // Find out whether the store's index has ever been written. Data pieces alone do not show that, because the first
+  // publication creates its pieces before it writes the index. Version 0 does not rule it out either, because a copy of
+  // a store starts at version 0. In that case, the names of the children decide.
   const bool was_written = own->stat.version != 0 || !own->data.empty() ||
                            (children->stat.version == 0 && recipes::shows_publication(children->names));
   const bool has_pieces = was_written && std::any_of(children->names.begin(), children->names.end(), is_config_piece);
@@ -55,7 +56,7 @@ result<config_history> read_config_history(client& with, const std::string& path
   if (intact.error().code() != errc::data_inconsistency) return intact.error();
   const auto index = with.get(path, {}, wait);
   if (!index) return index.error();
-  if (recipes::intact_index(*index)) return read_config_history(with, path, wait);  // It has just been repaired.
+  if (recipes::intact_index(*index)) return read_config_history(with, path, wait);  // The index was just repaired.
   const auto all = recipes::block_on<recipes::config_index>(with, "history", [&](handler<recipes::config_index> done) {
     recipes::recover_index(with, path, *index, std::move(done), wait);
   });

@@ -36,7 +36,7 @@ struct config_history {
 [[nodiscard]] result<config_history> read_config_history(client& with, const std::string& path,
                                                          const call_options& wait);
 
-/// Whether a znode with this stat can be the index of a store. This avoids reading the data of most other znodes.
+/// Whether a znode with this stat can be the index of a configuration store. If not, the caller need not read its data.
 [[nodiscard]] bool may_be_config_index(const stat_t& stat) noexcept;
 [[nodiscard]] bool is_config_index(std::string_view data);
 

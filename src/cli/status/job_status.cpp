@@ -34,8 +34,8 @@ std::string describe_record(const job_record& one) {
                      result);
 }
 
-/// Returns the time of a pause that began so soon after a firing that it prevented the hosts from attempting that
-/// firing.
+/// If the job was paused so soon after the scheduled time `firing` that no host could attempt that run, returns the
+/// start time of the pause.
 std::optional<job_time> overtaking_pause(const job_runs& runs, job_time firing, duration grace) {
   std::optional<job_time> paused;
   for (const auto& one : runs) {
@@ -64,7 +64,8 @@ std::optional<job_time> next_due(job_runs runs, const job_runs& registrations, c
   }
   const auto last = std::find_if(runs.begin(), runs.end(), recipes::closes_firing);
   const auto due = last == runs.end() ? runs.back().started : last->started + *period + *period / 8;
-  // If the job was paused when the hosts called, their next call comes within one period after the pause has ended.
+  // With --once-per, a run starts only when a host calls zkr. If the job was paused at the time of those calls, the run
+  // is due at the hosts' next call, which comes within one period after the job was resumed.
   std::optional<job_time> resumed;
   for (const auto& one : registrations) {
     if (one.action == job_action::resume) resumed = one.started;
@@ -150,7 +151,7 @@ job_health judge_job(const job_runs& runs, job_time now, duration grace) {
         std::any_of(valid.begin(), closed, [&](const job_record& one) { return one.scheduled <= closed->scheduled; });
     if (was_tried || was_retried) say(level::problem, describe_record(*closed));
   }
-  // A failure counts until another attempt has succeeded, and not only until one has started.
+  // While a retry is running, keep warning about the failed attempt before it. Only a successful attempt ends the warning.
   if (last.outcome == job_outcome::running && valid.size() > 1 && valid[1].scheduled == last.scheduled &&
       recipes::is_unsuccessful_run(valid[1]) && !valid[1].given_back) {
     say(level::warning, describe_record(valid[1]));
@@ -162,7 +163,8 @@ job_health judge_job(const job_runs& runs, job_time now, duration grace) {
     health.paused = pause->started;
     say(level::ok, fmt::format("paused by {} since {}", pause->id, job_time_text(pause->started)));
   }
-  // A pause excuses only the missed firings after its start, and a firing just before its start (see overtaking_pause()).
+  // If the job is paused, a run that was due before the pause still counts as overdue. next_due() makes an exception
+  // for a run that was due only just before the pause.
   const auto excused_after = health.paused.value_or(job_time::max());
   if (!schedule) {
     say(level::unknown, health.schedule.empty() ? "the schedule is unknown until a newer zkr has run the job"
@@ -191,7 +193,8 @@ result<job_status> read_job(client& with, const std::string& path, duration grac
   auto runs = read_runs(with, path, {});
   if (!runs) return std::move(runs).error();
   if (runs->empty()) return job_status();
-  // A run is recorded after its lock was acquired, so the lock is read second.
+  // Read the lock after the history. A host records its run after acquiring the lock, so in the opposite order a run
+  // that has just started could seem to have no lock.
   auto lock = read_contenders(with, path);
   const bool is_hidden = !lock && lock.error().code() == errc::no_auth;
   if (!lock && !is_hidden && lock.error().code() != errc::no_node) return std::move(lock).error();
@@ -201,7 +204,7 @@ result<job_status> read_job(client& with, const std::string& path, duration grac
   job_runs dead;
   std::copy_if(job.runs.begin(), job.runs.end(), std::back_inserter(dead),
                [&](const job_record& one) { return !is_hidden && is_dead_run(one, job.lock); });
-  if (!dead.empty()) {  // unless it has finished between the two reads
+  if (!dead.empty()) {  // Read again, because such a run may just have finished normally.
     auto again = read_runs(with, path, {});
     if (!again) return std::move(again).error();
     job.runs = *std::move(again);

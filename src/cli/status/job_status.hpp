@@ -16,7 +16,7 @@ namespace zkr::cli {
 using job_runs = std::vector<job_record>;
 
 /// @param lock  the path of the job's lock.
-/// @par Errors  data_inconsistency: the znode beside it is not a job history.
+/// @par Errors  data_inconsistency: the sibling znode that should hold the job's history has other data.
 [[nodiscard]] result<job_runs> read_runs(const operations& on, const std::string& lock, const call_options& wait);
 
 [[nodiscard]] inline std::int64_t epoch_ms(job_time time) { return time.time_since_epoch().count(); }

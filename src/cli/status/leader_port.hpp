@@ -16,8 +16,8 @@ struct listen_address {
 /// Parses HOST:PORT or [IPV6]:PORT.
 [[nodiscard]] std::optional<listen_address> parse_listen_address(std::string_view text);
 
-/// Tells load balancers over HTTP whether this process leads. Its threads ask the grant and the client for each reply, so a
-/// reply is right even while the tool's loop is blocked.
+/// Tells load balancers over HTTP whether this process is the leader. The HTTP threads check the leadership and the
+/// client directly for each request, so a reply is correct even while the tool's main loop is blocked.
 class leader_port {
  public:
   [[nodiscard]] result<void> open(const listen_address& at);

@@ -16,7 +16,7 @@ using state = contender_status::state;
 bool is_ephemeral(const read_node& one) { return one.node.stat.ephemeral_owner != 0; }
 bool is_receipt(const read_node& one) { return node_name(one.path).starts_with("receipt-"); }
 
-/// Whether the name ends in a sequence number. Such znodes form a queue, whose rules depend on the program.
+/// Whether the name ends in a sequence number. Such a znode is not a plain member, but part of some program's queue.
 bool is_numbered(const read_node& one) {
   const auto name = node_name(one.path);
   const auto digits = name.size() - (name.find_last_not_of("0123456789") + 1);
@@ -104,7 +104,7 @@ result<lock_status> with_services(client& with, const lock_status& parent, const
 }  // namespace
 
 bool may_be_service_instance(const stat_t& stat) {
-  // The field names alone take more than 100 bytes.
+  // An instance is a JSON document whose field names alone take more than 100 bytes.
   return stat.num_children == 0 && stat.data_length > 100 && stat.data_length <= 16'384;
 }
 

@@ -96,7 +96,8 @@ void examine_group_moves(const std::string& path, const partition_map& before, c
   }
 }
 
-/// The children of `owners` or `members`, without the members' guards.
+/// Returns the paths of the children of `owners` or `members`. It omits the guard znodes (tree_guard) that members keep
+/// there.
 result<std::vector<std::string>> list_group_directory(client& with, const std::string& directory) {
   auto children = with.children(directory);
   if (!children) return std::move(children).error();
@@ -216,7 +217,7 @@ result<lock_status> read_group_owners(client& with, const std::string& path) {
   for (const bool is_claim : {true, false}) {
     auto paths = list_group_directory(with, join_path(path, is_claim ? group_paths::owners : group_paths::members));
     if (!paths) return std::move(paths).error();
-    if (is_claim) {  // in the order of the numbers
+    if (is_claim) {  // Sort by partition number: a shorter name has a lower number.
       std::stable_sort(paths->begin(), paths->end(), [](const auto& a, const auto& b) { return a.size() < b.size(); });
     }
     auto nodes = read_nodes(with, *paths, {}, if_private::include);

@@ -33,7 +33,8 @@ struct group_status {
 
 /// @param map  A result of partition_admin::status().
 [[nodiscard]] result<group_status> read_group_status(client& with, const std::string& path, partition_map map);
-/// @param earlier  A map from a moment ago, or null. Moves are normal, so only those that both maps show are reported.
+/// @param earlier  The group's map from a moment ago, or null. It is normal for a partition to move between members, so
+/// a move is reported only if both maps show it.
 [[nodiscard]] recipe_findings judge_group(const std::string& path, const group_status& group,
                                           const partition_map* earlier, std::int64_t now_ms);
 

@@ -36,8 +36,9 @@ result<std::optional<std::int64_t>> task_time(client& with, const std::string& p
   return std::optional<std::int64_t>();
 }
 
-/// Compares the stored tasks with the queue's tail counter and with the znodes that refer to tasks. The queue changes in
-/// transactions, so they always agree unless it is damaged. A mismatch counts only if nothing has changed between the reads.
+/// Checks that the number of stored tasks agrees with the queue's tail counter, and with the numbers of ready, running,
+/// delayed and dead tasks. Clients change these together in transactions, so a mismatch means damage. The reads are not
+/// atomic, so a mismatch counts only if the directories still have the stats in `before`.
 result<void> check_queue_parts(client& with, const std::string& path, const std::vector<read_node>& before,
                                queue_status& queue) {
   const auto& counts = *queue.counts;
@@ -48,7 +49,7 @@ result<void> check_queue_parts(client& with, const std::string& path, const std:
   if (!is_behind && placed == counts.stored) return {};
   const auto after = read_small_nodes(with, recipes::tasks::layout(path).directories());
   if (!after) return after.error();
-  constexpr std::ptrdiff_t with_tasks = 4;  // the workers' directories may change
+  constexpr std::ptrdiff_t with_tasks = 4;  // Only the first four directories concern tasks.
   const auto is_same = [](const read_node& a, const read_node& b) { return a.node.stat == b.node.stat; };
   if (after->size() != before.size() ||
       !std::equal(before.begin(), before.begin() + with_tasks, after->begin(), is_same))
@@ -94,7 +95,7 @@ bool is_work_queue(client& with, const std::string& path, const std::vector<std:
   auto present = at.directories();
   std::erase_if(present, [&](const std::string& one) { return !has_child(one); });
   if (present.size() + 1 >= at.directories().size()) return true;
-  // Other applications use these names too, so the data decides.
+  // Other applications use these directory names too, so check whether the data is a queue's tail or head counter.
   const auto ends = read_small_nodes(with, {at.tasks, at.taken});
   return ends && std::any_of(ends->begin(), ends->end(), [&at](const read_node& one) {
            return one.path == at.tasks ? recipes::tasks::tail::parse(one.node.data).has_value()
@@ -195,7 +196,7 @@ result<lock_status> read_queue_workers(client& with, const std::string& path) {
   for (const auto& one : *workers) by_key[recipes::tasks::worker_key(node_name(one.path))] = &one.node;
 
   const auto add = [&](read_node one, std::string_view key, contender_status::state now) {
-    if (const auto worker = by_key.find(key); worker != by_key.end()) {  // the claim of a dead worker has no session
+    if (const auto worker = by_key.find(key); worker != by_key.end()) {  // A dead worker has no entry.
       one.node.data = worker->second->data;
       one.node.stat.ephemeral_owner = worker->second->stat.ephemeral_owner;
     }

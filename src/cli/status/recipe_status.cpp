@@ -44,7 +44,7 @@ result<bool> take_job(client& with, recipe_status& into) {
   into.recipe = "scheduled_job";
   auto job = read_job(with, into.path);
   if (!job && job.error().code() != errc::data_inconsistency) return std::move(job).error();
-  if (!job) {  // Another program's znode may end in -runs too, but it has no fencing tokens.
+  if (!job) {  // Another program's znode may be named *-runs too. Only one with fencing tokens is a damaged history.
     const auto history = with.get(into.path + std::string(recipes::job_history_suffix));
     if (history && history->data.find("\"fencing_token\"") != std::string::npos) return std::move(job).error();
   }
@@ -72,8 +72,9 @@ result<bool> take_claim(client& with, recipe_status& into) {
   const auto epoch = with.get(epoch_path);
   if (!epoch) return epoch.error();
   const auto leader = with.exists(into.path);
-  // A claim election writes the epoch znode in the transaction that creates the leader's znode. zkrecipes also creates a
-  // guard znode below the epoch znode.
+  // Either of two signs identifies a claim election. The epoch znode was last written by the transaction that created
+  // the leader's znode. Or guard znodes have been created below the epoch znode, as zkrecipes does for each leader, and
+  // its data equals the number of those guards or its own version.
   const auto guards = next_sequence_number(epoch->stat);
   const bool counts_claims =
       guards > 0 && (epoch->data == std::to_string(guards) || epoch->data == std::to_string(epoch->stat.version));

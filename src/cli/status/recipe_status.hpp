@@ -54,7 +54,7 @@ struct recipe_clues {
 [[nodiscard]] bool is_connection_trouble(const error& why);
 
 /// Tries the readers that the clues suggest. Returns nothing if none of them recognizes the path.
-/// @param earlier  The result of an earlier call that needs a second look, or null.
+/// @param earlier  An earlier result for this path for which needs_second_look() was true, or null.
 /// @par Errors  Only those of the connection. Others become findings.
 [[nodiscard]] result<std::optional<recipe_status>> read_recipe(client& with, const std::string& path,
                                                                const recipe_clues& clues,

@@ -42,7 +42,7 @@ class recipe_search {
                                .most_listed = 0,
                                .skips_oversized = true};
     if (auto walked = walk_trees(with_, operation_wait(with_).timeout, {root}, visitor); !walked) return walked;
-    if (root != "/") {  // these parts of a recipe are its siblings
+    if (root != "/") {  // A job's history and a claim election's epoch are siblings of `root`, which the walk misses.
       clues[root].job = true;
       clues[root].claim = true;
       if (with_.exists(root + "-__lock__")) clues[root].lock = true;  // the queue of a kazoo semaphore
@@ -126,7 +126,7 @@ class recipe_search {
       std::erase(names, node_name(queue.offers));
     }
     for (const auto part : recipes::partitions::group_children) {
-      // `zkr doctor` checks the sessions and the counter of a planner's election.
+      // Skip a group's directories, except the planner's election, whose sessions and sequence counter `zkr doctor` checks.
       if (is_group && part != group_paths::planner) std::erase(names, part);
     }
   }

@@ -18,7 +18,8 @@ struct recipe_survey {
   std::map<std::string, std::size_t> ephemeral_children = {};  ///< Includes parents that are not a known recipe.
   bool is_cut_short = false;  ///< The connection has failed, so any recipe may be missing.
 
-  /// Adds a problem unless there is a recipe at `path` with that many members. An ephemeral znode counts as one.
+  /// Adds a problem unless `path` is a recipe with at least `least` members. If `path` is an ephemeral znode, it counts
+  /// as one member.
   void expect(client& with, const std::string& path, std::size_t least);
   /// Whether everything could be read.
   [[nodiscard]] bool is_complete() const;
@@ -26,8 +27,8 @@ struct recipe_survey {
 
 using znode_visitor = std::function<void(const std::string& path, const stat_t& stat)>;
 
-/// Finds and reads the recipes at and below `root`. It visits each znode, except for the tasks of queues and
-/// the parts of partition groups, and takes a second longer if a recipe needs a second look. It only reads.
+/// Finds and reads the recipes at and below `root`, and changes nothing. It visits each znode, except for the tasks of queues
+/// and the parts of partition groups. If a recipe's state may be transient, it waits a second and reads that recipe again.
 /// @param visit  Is called for each znode that the search could read.
 [[nodiscard]] recipe_survey survey_recipes(client& with, const std::string& root, const znode_visitor& visit = {});
 

@@ -44,7 +44,7 @@ result<void> in_use_check::check(znode_action action, std::string_view path, con
                                  std::string_view tree) {
   const recipes::use_query asked{action, facts_, path, stat, tree};
   const auto answer = recipes::find_use(asked);
-  if (!status_) {  // A later call has to read again.
+  if (!status_) {  // A read has failed. Clear the caches, so that a later call reads again.
     nodes_.clear();
     listings_.clear();
     return std::exchange(status_, {});

@@ -8,15 +8,18 @@
 #include "recipes/common/contenders/contender_names.hpp"
 #include "recipes/common/znode_use.hpp"
 
-// Finds out from the recipes' layouts whether a process relies on a znode, and reads the znodes that this requires.
+// Finds out whether a running process relies on a znode, by matching the znodes around it against those that each
+// recipe creates.
 namespace zkr::cli {
 
 using namespace recipes::contender_names;
 using recipes::znode_action;
 
-/// Returns advice on how to share a queue with znodes whose stranger_pattern() is `pattern`.
+/// Returns advice on how to share a lock's queue with another client's contenders. `pattern` is the name pattern that
+/// stranger_pattern() has derived from their znodes.
 [[nodiscard]] std::string stranger_advice(const std::string& pattern);
-/// Returns the znodes of the holders whose COMMAND this process is a part of.
+/// If this process runs inside the COMMAND of one or more zkr processes, such as `zkr lock`, returns the znodes that
+/// they hold.
 [[nodiscard]] std::vector<std::string> enclosing_holders();
 
 /// Checks whether a running process relies on a znode. It reads each znode and each list of children once, and changes
@@ -29,7 +32,8 @@ class in_use_check {
   in_use_check(const in_use_check&) = delete;
   in_use_check& operator=(const in_use_check&) = delete;
 
-  /// The parameters are those of a use_query. A command may delete a whole recipe under whose holder it runs.
+  /// Fails if a running process relies on the znode; see recipes::use_query for the parameters. As an exception, a
+  /// process that runs inside the COMMAND of a zkr holder may delete that holder's whole recipe.
   /// @par Errors  invalid_state: the detail says who relies on the znode, and names a way out. Also the errors of requests.
   [[nodiscard]] result<void> check(znode_action action, std::string_view path, const stat_t& stat,
                                    std::string_view tree = {});

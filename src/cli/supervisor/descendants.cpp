@@ -49,7 +49,8 @@ bool has_child(idtype_t kind, pid_t id) noexcept {
   return waitid(kind, static_cast<id_t>(id), &ignored, WEXITED | WNOHANG | WNOWAIT | __WALL) == 0;
 }
 
-/// The PID of a child cannot be reused until we reap it, so kill() is safe. @return false if `pid` is not our child.
+/// Signals `pid` if it is a child of this process, and returns whether it is. The signal cannot hit another process,
+/// because a child's PID is not reused until this process reaps the child.
 bool signal_child(pid_t pid, int signal) noexcept {
   if (!has_child(P_PID, pid)) return false;
   ::kill(pid, signal);
@@ -88,7 +89,8 @@ std::vector<process_info> walk_descendants(child_index& index) {
   const auto add_children = [&](const process_info& parent) {
     for (const pid_t pid : index.children_of(parent.pid)) {
       auto child = read_process(pid);
-      // Verify the parent after reading the child. If the parent still exists, its PID cannot have been reused meanwhile.
+      // The child names its parent only by PID. So check afterwards that the parent still exists, which shows that the
+      // PID had not passed to an unrelated process.
       const bool ours = child && (child->parent == self || (child->parent == parent.pid && still_exists(parent)));
       if (ours && seen.insert(pid).second) found.push_back(*std::move(child));
     }
@@ -116,8 +118,8 @@ std::vector<process_info> list_descendants(child_lookup lookup) {
   return walk_descendants(index);
 }
 
-// The mode of a link in /proc/PID/fd shows how the file was opened. A daemon opens /dev/null for reading and writing,
-// whereas a shell's `2>` opens it only for writing.
+// Compares both the target and the mode of the links /proc/PID/fd/2. The mode shows how the file was opened, and so tells two
+// uses of /dev/null apart: a daemon opens it for reading and writing, whereas a shell's `2>` opens it only for writing.
 bool may_share_standard_error(pid_t process) {
   std::error_code failed;
   const auto describe = [&failed](pid_t one) {
@@ -132,8 +134,8 @@ bool may_share_standard_error(pid_t process) {
 
 void signal_process(const process_info& process, int signal) {
   if (signal_child(process.pid, signal)) return;
-  // An open /proc/PID directory is a pidfd: it refers to one process, even after the PID was reused. If the kernel lacks
-  // the system call (before Linux 5.1), the process is killed later, when it has become our child.
+  // An open /proc/PID directory is a pidfd: it refers to one process, even after the PID was reused. Before Linux 5.1, a
+  // pidfd cannot be signalled. The process is then killed later, when its parent has died and it has become our child.
   const detail::descriptor handle(
       ::open(fmt::format("/proc/{}", process.pid).c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (handle && still_exists(process)) platform::signal_pidfd(handle.get(), signal);
@@ -142,8 +144,8 @@ void signal_process(const process_info& process, int signal) {
 void kill_descendants(child_lookup lookup) {
   if (!proc_shows_our_pids()) return;
   child_index index(lookup);
-  // Kill our own children first, because their PIDs need no verification. A process that forks and exits in a loop is always
-  // our child, and would be gone by the end of a walk through /proc.
+  // Kill our own children first, which is quick because their PIDs need no verification. Speed matters if a process forks and
+  // exits in a loop: each new process becomes our child, but would be gone by the end of a walk through /proc.
   for (const pid_t child : index.children_of(getpid())) signal_child(child, SIGKILL);
   for (const auto& process : walk_descendants(index)) signal_process(process, SIGKILL);
 }

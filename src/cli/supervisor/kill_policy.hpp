@@ -11,11 +11,11 @@ namespace zkr::cli {
 /// Decides when to start a command that must not outlive its lease, and when to signal it. It does no I/O: it takes
 /// events and returns actions.
 ///
-/// The command gets SIGTERM when the lease is at risk. It and its descendants get SIGKILL at `valid_until - reserve`,
-/// or as soon as the lease is known to be lost. A renewal moves that deadline, possibly to an earlier time, unless
-/// SIGTERM was already sent. Leftovers, the descendants that remain when the command exits, are terminated too. If the
-/// command has exited by itself, they first get some time to finish. If it was asked to exit, they get the rest of its
-/// time, because a shell script dies at once while the program that it has started is still cleaning up.
+/// The command gets SIGTERM when the lease is at risk. It and its descendants get SIGKILL at `valid_until - reserve`, or as
+/// soon as the lease is known to be lost. A renewal moves that deadline, possibly to an earlier time, unless SIGTERM was
+/// already sent. Leftovers, the descendants that remain when the command exits, are terminated too. If the command has exited
+/// by itself, the leftovers first get some time to finish. If the command was asked to exit, they may run until the command's
+/// deadline, because a shell script dies at once while the program that it has started is still cleaning up.
 ///
 /// With `work_wait`, a command that has succeeded still counts as running while its *work* remains: the leftovers
 /// that are not daemons. If the policy has to terminate that work, the command has failed.
@@ -33,7 +33,8 @@ class kill_policy {
     /// Replaces `leftover_grace` if the command was asked to exit, but was given no deadline.
     duration shutdown_grace = std::chrono::seconds(10);
     /// How long the non-daemon descendants of a command may run after it has exited with status 0. With zero, they are
-    /// treated like all other leftovers. It is never less than `leftover_wait`, which begins when they have all exited.
+    /// treated like all other leftovers. Any other value is raised to at least `leftover_wait`. For the remaining
+    /// daemons, `leftover_wait` begins when the last non-daemon has exited.
     duration work_wait = duration::zero();
   };
 
@@ -55,7 +56,7 @@ class kill_policy {
   struct command_ended {
     int wait_status;
     bool leftovers;
-    bool interrupted = false;  ///< Ctrl-C has ended it, which asks the leftovers to exit too.
+    bool interrupted = false;  ///< Ctrl-C has ended the command, so the leftovers count as asked to exit.
   };
   /// Whether non-daemon descendants of the command are still running. The caller sends this event periodically while
   /// `follows_work()` is true.
@@ -126,7 +127,9 @@ class kill_policy {
   time_point kill_at_{};
   time_point wait_until_{};
   time_point work_until_{};
-  time_point survives_at_{};   ///< A command that runs until then was not ended by the forwarded signals.
+  /// If the command still runs at this time, it has survived the forwarded signals, for example by reloading its
+  /// configuration. A later exit then counts as an exit by itself.
+  time_point survives_at_{};
   bool signalled_ = false;     ///< A termination request was forwarded.
   bool has_deadline_ = false;  ///< The termination request was the event `terminate`.
   bool ended_by_us_ = false;

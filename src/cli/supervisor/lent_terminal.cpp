@@ -36,7 +36,8 @@ bool lent_terminal::claim(pid_t group) {
 
 bool lent_terminal::hand_over(pid_t from, pid_t to) noexcept {
   if (!lent_) tcgetattr(terminal_.get(), &modes_);
-  // Checked last, because the user's shell exits if it loses the terminal.
+  // Check the foreground group immediately before changing it. The user's shell may have taken the terminal back, and
+  // would exit if this process took the terminal from it.
   if (front() != from) return false;
   lent_ = tcsetpgrp(terminal_.get(), to) == 0;
   borrower_ = to;
@@ -46,7 +47,8 @@ bool lent_terminal::hand_over(pid_t from, pid_t to) noexcept {
 void lent_terminal::take_back(bool restore_modes) noexcept {
   if (!lent_) return;
   lent_ = false;
-  // The command may have passed the terminal on to another group of its own. All of those groups are empty by now.
+  // Take the terminal only from the command's group, or from a group without processes. The command may have passed the
+  // terminal to another of its groups, but those are all empty by now, so a group with processes belongs to another job.
   const pid_t foreground = front();
   if (foreground <= 0 || (foreground != borrower_ && (::kill(-foreground, 0) == 0 || errno != ESRCH))) return;
   tcsetpgrp(terminal_.get(), tool_);
@@ -63,8 +65,8 @@ bool is_whole_shell_job() noexcept {
 
 void stopped_neighbours::note_request() {
   if (!terminal_) terminal_.emplace();
-  // If a script that runs the tool has stopped too, the user's shell is about to take the terminal. Do not race with
-  // it.
+  // If a script in the same process group runs the tool, the script has stopped too, and the user's shell is about to
+  // take the terminal. Delay the first attempt in that case, to avoid a race with the shell.
   const bool has_script = getpgid(getppid()) == getpgrp();
   next_try_ = std::min(next_try_, boot_clock::now() + (has_script ? neighbour_interval : duration::zero()));
 }

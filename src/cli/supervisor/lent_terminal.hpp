@@ -49,12 +49,13 @@ class lent_terminal {
   bool lent_ = false;
 };
 
-/// Whether this process is the only one in its shell job, so that it can lend the terminal before the command asks for
-/// it. Otherwise a script that runs it would miss Ctrl-C, or another process of its pipeline may be prompting for a
-/// password.
+/// Whether this process is the only one in its shell job. Only then may the tool lend the terminal before the command
+/// asks for it. Otherwise a script that runs the tool would miss Ctrl-C, or another process of the pipeline could lose
+/// the terminal while it prompts for a password.
 [[nodiscard]] bool is_whole_shell_job() noexcept;
 
-/// The other processes in the tool's group, such as a pager, after the kernel has stopped them for using the terminal.
+/// Resumes the other processes in the tool's group, such as a pager, after the kernel has stopped them for using the
+/// terminal.
 ///
 /// The tool does not stop with them, because it has to renew its lease. The shell therefore considers the job running,
 /// and its `fg` sends no SIGCONT. So the tool continues them itself, as soon as they can have the terminal.
@@ -62,7 +63,8 @@ class stopped_neighbours {
  public:
   /// Call it when SIGTTIN or SIGTTOU has arrived.
   void note_request();
-  /// Gives them the terminal and continues them, if the user's job is in the foreground. @return when to call it again.
+  /// Gives the stopped processes the terminal and continues them, if the user's job is in the foreground.
+  /// @return when to call this function again.
   time_point resume();
   /// Like resume(), but without a delay, for a tool that is about to exit.
   void resume_now();

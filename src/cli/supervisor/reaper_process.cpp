@@ -53,7 +53,7 @@ void kill_orphans(int socket) {
 void run_reaper(detail::descriptor socket, int all_clear, const command_spec& command) {
   sigset_t all;
   sigfillset(&all);
-  sigprocmask(SIG_SETMASK, &all, nullptr);    // also for the supervisor: the tool decides which signals to forward
+  sigprocmask(SIG_SETMASK, &all, nullptr);    // The supervisor inherits this mask; only the tool forwards signals.
   if (!command.may_use_terminal()) setsid();  // opening /dev/tty then fails; a read from it would stop the command
   lent_terminal terminal;                     // must be created while we are still in the tool's process group
   setpgid(0, 0);                              // Ctrl-Z, or a SIGKILL for the tool's group, must not reach us

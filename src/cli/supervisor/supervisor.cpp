@@ -30,8 +30,9 @@ int terminal_signal(int wait_status) {
   return signal == SIGINT || signal == SIGQUIT || signal == SIGHUP ? signal : 0;
 }
 
-/// Asks an enclosing zkr, at any depth, for the terminal if it is in the foreground group `front`. This process then gets
-/// SIGCONT. Unlike stopping this process, the request does no harm if it comes late. @return false if there is no such zkr.
+/// If this process runs inside the COMMAND of another zkr, at any depth, and that zkr is in the foreground group
+/// `front`, asks that zkr for the terminal. This process then gets SIGCONT. Stopping this process would be a request
+/// too, but a harmful one if the terminal has been lent meanwhile. @return false if there is no such zkr.
 bool ask_outer_tool(pid_t front) {
   auto outer = outer_tool_of(getpgrp());
   while (outer && outer->group != front) outer = outer_tool_of(outer->group);
@@ -106,7 +107,8 @@ result<supervisor> supervisor::start(const std::vector<std::string>& command, co
     run_reaper(std::move(socket), all_clear.get(), {command, for_command, kind});
   });
   if (!reaper) return reaper.error();
-  if (kind == command_kind::probe) reaper->limit_wait(2000);  // it holds nothing that the tool has to protect
+  // A health check runs under no lock, so the tool may exit before the check has died.
+  if (kind == command_kind::probe) reaper->limit_wait(2000);
   return supervisor(std::move(*reaper), kind);
 }
 

@@ -41,7 +41,8 @@ class supervising_child {
   /// The read end of the pipe; see `supervisor::all_clear()`.
   [[nodiscard]] int all_clear() const noexcept { return all_clear_.get(); }
   [[nodiscard]] pid_t pid() const noexcept { return pid_; }
-  /// Makes the destructor leave the child behind if it has not reported that all is clear within `timeout_ms`.
+  /// Limits the destructor's wait. If the child has not written to the all_clear() pipe within `timeout_ms`, the
+  /// destructor returns and leaves the child running.
   void limit_wait(int timeout_ms) noexcept { wait_ms_ = timeout_ms; }
   /// Resumes the child if it has been stopped.
   void resume() const noexcept;
@@ -73,7 +74,8 @@ class supervisor {
     kind what = kind::unsupervised;
     pid_t pid = 0;
     std::optional<int> wait_status = {};  ///< For `ended`. Unset if the command was not started.
-    bool exec_failed = false;  ///< For `ended`. True if the status is ours, because the program could not be loaded.
+    /// For `ended`. True if exec failed, so that the status does not come from the program.
+    bool exec_failed = false;
     bool ended_by_us = false;  ///< For `ended`. True if the command was terminated because of the lease.
     bool cut_off = false;      ///< For `ended`. True if the command left processes that had to be terminated.
     int signal = 0;  ///< The signal that has `stopped` the command, or with which its terminal has `ended` it.

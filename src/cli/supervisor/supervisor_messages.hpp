@@ -72,7 +72,8 @@ bool send_packet(int socket, const void* head, std::size_t bytes, const std::str
 
 /// Sends a packet to the tool.
 void notify_tool(int socket, from_supervisor packet) noexcept;
-/// Allows the tool's companion process to close the session if the tool is dead; see `supervisor::all_clear()`.
+/// Writes a byte to the pipe of `supervisor::all_clear()`, to report that no process of the command is left. If the
+/// tool has died, its companion process waits for this byte before it closes the session.
 void report_all_clear(int pipe) noexcept;
 /// Notifies the tool that descendants have survived SIGKILL, and names them on standard error. The tool cannot print
 /// the names itself, because it may be stopped or dead.

@@ -24,8 +24,9 @@
 namespace zkr::cli {
 namespace {
 
-/// setsid(1) cannot start a session in a process group leader, which the command is. It forks instead, and exits at once.
-/// If the exited child `command` has done that, returns the forked process, which is our child by now.
+/// If the exited child `command` was setsid(1), returns the process that it has forked, which is our child by now. The
+/// command is a process group leader, and a leader cannot start a session. So setsid(1) forks, and its first process
+/// exits at once.
 std::optional<pid_t> forked_by_setsid(pid_t command, child_lookup lookup) {
   const auto exited = read_process(command);
   if (!exited || exited->name != "setsid") return std::nullopt;
@@ -49,7 +50,8 @@ constexpr duration silent_work_time = std::chrono::seconds(3);
 /// after the SIGCONT.
 constexpr duration late_stop_window = std::chrono::seconds(2);
 
-/// Adds the znode of the zkr that runs this one to ZKR_OUTER_NODES, before ZKR_NODE is replaced. No path has a line feed.
+/// If this zkr runs inside the COMMAND of another zkr, appends that zkr's znode, ZKR_NODE, to ZKR_OUTER_NODES. Call it
+/// before ZKR_NODE is replaced. A line feed separates the paths, because no path can contain one.
 void remember_outer_node() {
   const char* const node = std::getenv("ZKR_NODE");
   if (node == nullptr) return;
@@ -77,7 +79,7 @@ class supervisor_loop {
     setpgid(0, 0);                     // a signal for the reaper's group must not hit both of us
   }
 
-  /// @return false if the reaper has to finish the job.
+  /// @return false if poll() has failed. The reaper then has to kill the command's processes.
   bool run() {
     for (;;) {
       if (!reaper_gone_ && getppid() != reaper_) {
@@ -107,9 +109,10 @@ class supervisor_loop {
     std::optional<kill_policy::report> result = {};         ///< Held back while descendants remain.
     std::optional<std::vector<process_info>> cut_off = {};  ///< The leftovers to report as terminated.
     bool group_terminated = false;                          ///< The command's process group has received SIGTERM.
-    bool got_stop_signal = false;  ///< It has received the signal of --stop-signal, which may look like Ctrl-C.
+    /// The command has received a --stop-signal other than SIGTERM. An exit by that signal must not be taken for Ctrl-C.
+    bool got_stop_signal = false;
     bool stopped = false;
-    bool paused = false;       ///< It is suspended together with the tool, which decides when it continues.
+    bool paused = false;       ///< The command is suspended with the tool, which decides when it continues.
     bool spared = false;       ///< An editor has exited by itself, so the job does not wait for its leftovers.
     bool recalled = false;     ///< Another process of the user's job has asked for the terminal since the command did.
     bool all_stopped = false;  ///< We have sent SIGSTOP to every process.
@@ -155,9 +158,10 @@ class supervisor_loop {
     }
   }
 
-  /// Checks whether the command has left processes that are not daemons. A daemon is recognized by having its own session.
-  /// The process group would be less reliable, because timeout(1) and `set -m` change it. su(1) starts a session too, but
-  /// that session's leader has exited, and its processes keep the standard error that a daemon would close.
+  /// Checks whether the command has left processes that are not daemons. A process counts as a daemon if it is in
+  /// another session. Another process group is no such sign, because timeout(1) and `set -m` create groups too. su(1)
+  /// also starts a session, so there is an exception: a process is not a daemon if its session's leader has exited and
+  /// it still has our standard error, which a daemon would have closed.
   void follow_work() {
     const auto all = list_descendants(lookup_);
     const auto work = std::ranges::find_if(all, [&](const process_info& one) {
@@ -173,7 +177,8 @@ class supervisor_loop {
     const auto now = boot_clock::now();
     if (!job_->report_work_at) {
       job_->report_work_at = now + silent_work_time;
-      terminal_.take_back(false);  // The background processes of a script ignore Ctrl-C, so it has to reach the tool.
+      // Take the terminal back so that Ctrl-C reaches the tool, because the background processes of a script ignore SIGINT.
+      terminal_.take_back(false);
     } else if (now >= *job_->report_work_at) {
       job_->report_work_at = no_deadline;
       notify_tool(socket_.get(), {.what = from_supervisor::kind::working, .pid = work != all.end() ? work->pid : 0});
@@ -248,17 +253,18 @@ class supervisor_loop {
       job_->killing = true;  // check_job() kills the other descendants
       return;
     }
-    // The command had the terminal when it was stopped.
+    // If the command had the terminal when it was stopped, lend it the terminal again before it continues.
     if (signal == SIGCONT && terminal_.lent() && !job_->recalled) terminal_.lend(job_->pid);
-    // While the command runs, it decides what to pass on to other process groups. Programs such as timeout(1) forward
-    // SIGTERM, so their children would otherwise receive it twice.
+    // While the command runs, signals other than SIGSTOP and SIGCONT go only to its own process group. Programs such as
+    // timeout(1) forward SIGTERM to their children in other groups, which would otherwise receive it twice.
     const bool is_for_all = signal == SIGSTOP || signal == SIGCONT || (signal == SIGTERM && policy_.sweeping());
-    // List the processes before signalling, so that the list omits those that a signal handler starts to clean up.
+    // List the processes before sending the signal. A signal handler may start new processes for its cleanup, and those
+    // must not get the signal.
     const auto others = is_for_all ? list_descendants(lookup_) : std::vector<process_info>();
     const bool is_repeated = signal == SIGTERM && is_for_all && job_->group_terminated;
     const bool group_signalled = is_repeated || signal_group(signal);
     if (signal == SIGTERM) job_->group_terminated = group_signalled;
-    // The command has moved to another process group.
+    // If the command has moved to another process group, signal it by its PID.
     if (!is_for_all && !group_signalled && !job_->wait_status) ::kill(job_->pid, signal);
     for (const auto& process : others) {
       // The supervisor of a nested zkr keeps running, so that it kills its command when its own lease ends.
@@ -273,8 +279,8 @@ class supervisor_loop {
     if (job_->stopped && asks_to_exit) send_signal(SIGCONT);  // a stopped process handles no signals
   }
 
-  /// Remembers the leftovers that are about to be terminated. If a signal has ended the command, the user expects them
-  /// to exit too, and needs a message only if they run out of time.
+  /// Remembers the leftover processes that are about to be terminated, for a message to the user. If the command was
+  /// signalled or asked to exit, the user expects its leftovers to exit too, so they are reported only if they need SIGKILL.
   void note_cut_off(int signal) {
     const bool is_expected = WIFSIGNALED(job_->wait_status.value_or(0)) || policy_.asked_to_exit();
     if (job_->cut_off || job_->killing || (is_expected && signal != SIGKILL)) return;
@@ -301,7 +307,8 @@ class supervisor_loop {
     }
     if (signal == SIGSTOP && continue_late_wrappers()) return;
     job_->stopped = true;
-    // After Ctrl-Z, su(1), a nested zkr and a shell's `suspend` stop with SIGSTOP. The user's shell needs the terminal back.
+    // su(1) and a nested zkr react to Ctrl-Z by stopping with SIGSTOP, and a shell's `suspend` uses that signal too.
+    // Treat such a stop like SIGTSTP, so that the user's shell gets the terminal back.
     if (signal == SIGSTOP && !job_->paused && has_terminal()) signal = SIGTSTP;
     if (!command_.may_use_terminal() || (!wants_terminal && signal != SIGTSTP)) return;
     job_->paused = true;
@@ -356,7 +363,7 @@ class supervisor_loop {
       if (pid == job_->pid && succeeded && !job_->wait_status && !policy_.asked_to_exit()) {
         job_->pid = forked_by_setsid(pid, lookup_).value_or(pid);  // the forked process is the command from now on
         if (job_->pid != pid)
-          terminal_.take_back(false);  // It has left the session, so only the tool can pass Ctrl-C on.
+          terminal_.take_back(false);  // The new command has no terminal, so the tool must forward Ctrl-C.
       }
       int status = 0;
       if (waitpid(pid, &status, WNOHANG | WUNTRACED | __WALL) <= 0 || pid != job_->pid || job_->wait_status) continue;
@@ -385,7 +392,8 @@ class supervisor_loop {
 
   void spawn() {
     const pid_t self = getpid();
-    // A program that ignores or catches SIGTTIN and SIGTTOU, as many password prompts do, cannot ask for the terminal.
+    // A command normally gets the terminal when SIGTTIN or SIGTTOU stops it. Many password prompts ignore or catch
+    // these signals, so editors and interactive commands get the terminal from the start.
     const bool gets_terminal = command_.kind == command_kind::editor ||
                                (command_.kind == command_kind::interactive && terminal_.tool_in_front());
     const pid_t pid = fork();
@@ -412,7 +420,8 @@ class supervisor_loop {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != parent) _exit(exit_killed);  // the parent died before the line above
     if (gets_terminal) raise(SIGSTOP);            // until spawn() has lent it the terminal
-    // If the tool is in the background, there is no terminal to lend, and reading from it would stop the command.
+    // If the tool is in the background, it cannot lend the terminal, and a read from the terminal would stop the
+    // command. The command then gets /dev/null as its standard input.
     const bool in_front = terminal_.front() == getpid() || terminal_.job_in_front();
     const bool inherits_input = command_.kind == command_kind::foreground || command_.kind == command_kind::interactive;
     const bool reads_in_background =
@@ -426,7 +435,8 @@ class supervisor_loop {
     remember_outer_node();
     for (std::size_t at = 0; at < added_.size(); at += std::strlen(&added_[at]) + 1) putenv(&added_[at]);
     command_.signals.restore();
-    // An interactive bash ignores these signals inside $(...), but they are how the command asks for the terminal.
+    // Restore the default action of SIGTTIN and SIGTTOU, which an interactive bash sets to "ignore" inside $(...). The
+    // supervisor learns that the command needs the terminal only when one of these signals stops the command.
     for (const int asking : {SIGTTIN, SIGTTOU}) {
       if (in_front) std::signal(asking, SIG_DFL);
     }
@@ -451,7 +461,8 @@ class supervisor_loop {
   detail::descriptor socket_;
   detail::descriptor signal_fd_;
   detail::descriptor timer_fd_;
-  detail::descriptor exec_failures_;  // a pipe, because a command can exit with 126 or 127 by itself too
+  // The child writes to this pipe if exec fails. Status 126 or 127 would not prove that, because a command can return it too.
+  detail::descriptor exec_failures_;
   detail::descriptor exec_failure_writer_;
   const pid_t reaper_;
   lent_terminal& terminal_;

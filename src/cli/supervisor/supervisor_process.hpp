@@ -15,10 +15,11 @@ inline constexpr int kill_interval_ms = 10;
 /// Replaces `kill_interval_ms` once the processes that survive SIGKILL have been reported.
 inline constexpr int survivor_kill_interval_ms = 250;
 
-/// Another zkr, which lends the terminal to its command on demand.
+/// A zkr process whose COMMAND contains this process. It lends the terminal to its COMMAND on demand.
 struct outer_tool {
   pid_t group = 0;
-  pid_t supervisor_pid = 0;  ///< SIGCONT makes this process look for a stopped descendant at once.
+  /// On SIGCONT, that supervisor checks at once whether a stopped descendant needs the terminal.
+  pid_t supervisor_pid = 0;
 };
 
 /// Returns the zkr whose command has the process group `group`, if there is one.

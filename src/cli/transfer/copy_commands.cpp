@@ -101,7 +101,7 @@ int end_options::apply(connection_settings& settings, const location& where) {
   if (!has_credentials)
     note_identity_option(fmt::format("--{}-auth or --{}-login for {} (which gets no global credentials)", end_, end_,
                                      detail::ascii_upper(end_)));
-  settings.other.auth.clear();  // from a zk:// URI
+  settings.other.auth.clear();  // Also drop the global credentials that come from a zk:// URI.
   settings.other.login.reset();
   settings.auth = given_.auth;
   settings.login = given_.login;

@@ -137,8 +137,8 @@ std::optional<int> make_nodes(importer& work, const copy_settings& how, const co
   if (written) warn_about_types(work);
   if (written) written = work.stores().check(purpose.verb);
   if (written) return std::nullopt;
-  // Suggest the option only if this run had neither --keep nor --replace. After --replace, a second run with --keep would
-  // not overwrite the remaining znodes.
+  // Suggest the option for a second run, such as --keep, only if this run had neither --keep nor --replace. After a
+  // failed run with --replace, a second run with --keep would not overwrite the remaining znodes.
   const std::string_view option = how.existing() == existing_nodes::refused ? purpose.again : "";
   return print_error(written.error(), fmt::format("{}{} of {}; {}", unknown_outcomes(work.unknown_writes()),
                                                   work.done(), total, how_to_continue(work, option)));

@@ -57,8 +57,8 @@ struct copy_purpose {
   std::string_view again;  ///< The option that a second run needs after a failure, such as "--keep", or "".
 };
 
-/// Writes the znodes of an importer, after its look(). If not all can be written, it prints the reason on standard
-/// error.
+/// Writes the znodes of `work`, or prints the plan in a dry run. Call importer::look() first. If not all znodes can be
+/// written, it prints the reason on standard error.
 /// @return  the exit status if the command has to end here, after a failure or a dry run.
 std::optional<int> make_nodes(importer& work, const copy_settings& how, const copy_purpose& purpose, progress& shown);
 

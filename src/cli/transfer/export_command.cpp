@@ -30,7 +30,8 @@ Examples:
   zkr export /app | grep '"path":"/app/hosts/')";
 
 int export_nodes(const connection_settings& settings, const std::string& path, const std::string& output) {
-  export_file to(output);  // before connecting, so that /dev/fd/N cannot name the client's socket
+  // Open the output before connecting. Otherwise a name such as /dev/fd/3 could refer to the client's socket.
+  export_file to(output);
   int status = to.open();
   if (status != exit_status::ok) return status;
   const auto from = connect_end({{}, path}, settings);

@@ -63,7 +63,8 @@ int export_file::open() {
     if (const auto failure = file.open()) return fail(failure->code);
     target.descriptor = file.get();
   }
-  // Opening /dev/stdout again would overwrite a file to which the shell appends.
+  // If the name refers to an open descriptor, as /dev/stdout does, duplicate the descriptor. Opening the name would
+  // start at offset 0, and so overwrite a file that the shell has opened with >>.
   const int number = target.descriptor >= 0 ? ::fcntl(target.descriptor, F_DUPFD_CLOEXEC, 0)
                                             : ::open(name_.c_str(), O_WRONLY | O_CLOEXEC | O_NOCTTY);
   if (number < 0) return fail(errno);

@@ -61,7 +61,8 @@ class guarded_remover {
 
   using commit_reply = std::future<result<std::vector<transaction_result>>>;
 
-  /// Sibling znodes (the members) that one transaction deletes. A guard is a temporary znode that shows if one is recreated.
+  /// Sibling znodes (the members) that one transaction deletes. A temporary guard znode is created first, and makes the
+  /// transaction fail if another client has deleted and recreated a member since.
   struct batch {
     std::vector<std::size_t> members;
     bool guards_inside = false;  ///< The guard is a child of the only member, and not its sibling.
@@ -134,7 +135,8 @@ class guarded_remover {
   void guard_and_read(attempt& one) {
     const std::string path = join_path(guarded_by(one.of), guard_name_ + std::to_string(guards_++) + "-");
     if (one.of.guards_inside) {
-      // The first two operations fail unless the ACL will also allow the guard znode to be deleted.
+      // Create and delete the guard znode once before creating it for real. The transaction thus fails if the ACL
+      // forbids the deletion, and leaves no guard that this client could not delete.
       transaction writes;
       writes.create(path).remove(path).create(path, {}, create_options{.mode = create_mode::ephemeral});
       on_.async_commit(std::move(writes), future_handler(one.inner_guard));
@@ -229,8 +231,8 @@ class guarded_remover {
     one.of.members = std::move(unchanged);
     if (one.of.members.empty() || report_.failure) return;
     if (writes) {
-      // Check that the parent is unchanged. If the parent is a container or TTL znode, the server would delete it after its
-      // children, together with data that a client has just written.
+      // Make the transaction fail if the parent's data has changed. The parent may be a container or TTL znode. Deleting its
+      // children would then make the server delete the parent too, with the data that another client has just written.
       if (const seen_node* parent = find(parent_of(one.of.members.front()))) {
         writes->check(parent->path, parent->state.version);
       }
@@ -316,7 +318,7 @@ class guarded_remover {
   std::size_t guards_ = 0;
   std::deque<batch> waiting_;
   std::unordered_map<std::string_view, std::int64_t>
-      own_creations_;  ///< How far this object's guard znodes have advanced each counter.
+      own_creations_;  ///< By parent path, how far this object's guards have advanced the sequence counter.
   guarded_report report_;
 };
 

@@ -19,7 +19,8 @@ namespace zkr::cli {
 struct node_state {
   std::int64_t mzxid = 0;
   std::int64_t pzxid = 0;
-  std::uint32_t mtime = 0;  ///< The low bits. Servers that have lost their data repeat zxids, but not times.
+  /// The low 32 bits of the mtime. It is compared too, because servers that have lost their data reuse zxids.
+  std::uint32_t mtime = 0;
   std::int32_t version = 0;
   std::int32_t aversion = 0;
   std::int32_t next_sequence = 0;
@@ -82,7 +83,8 @@ struct guarded_report {
 /// leaves its guards behind until its session expires.
 [[nodiscard]] bool is_removal_guard(const tree_node& one);
 
-/// Deletes the guard znodes among `nodes`. That is safe even if their creator is alive, because its next transaction fails.
+/// Deletes the guard znodes among `nodes`. That is safe even if the process that created a guard is still running: its
+/// transaction requires the guard, and so fails without deleting anything.
 [[nodiscard]] result<void> remove_guards(operations on, const std::vector<tree_node>& nodes);
 
 }  // namespace zkr::cli

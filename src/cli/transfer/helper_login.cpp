@@ -18,7 +18,8 @@ namespace {
 
 constexpr std::string_view helper_user = "zkr-import:";
 
-/// Returns the user's key, and saves a new one if there is none. If it cannot be saved, it lasts only for this run.
+/// Returns the random key in the user's state directory, and creates the key if it is missing. A key that cannot be
+/// saved lasts only for this run.
 std::string load_helper_key() {
   std::random_device random;
   std::string fresh = fmt::format("{:08x}{:08x}{:08x}{:08x}", random(), random(), random(), random());
@@ -54,7 +55,8 @@ helper_login::helper_login(tree_end& to) : to_(to) {
 
 result<void> helper_login::authenticate() {
   if (!credentials_.empty()) return {};
-  // The servers see the password, so it is a hash that reveals neither the key nor the password for another target.
+  // Digest authentication sends the password to the servers. So use a hash of the key and the target as the password,
+  // from which the servers can derive neither the key nor the password for another target.
   const std::string credentials =
       digest_id(fmt::format("{}{} {} {}", helper_user, to_.servers, to_.whole_path(), load_helper_key()));
   if (auto added = to_.with.add_auth("digest", credentials); !added) return added;

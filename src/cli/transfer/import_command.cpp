@@ -40,7 +40,8 @@ class import_file final : public node_source {
 
   /// Returns a warning if lines were added to an export or removed from it, and otherwise "".
   [[nodiscard]] std::string edit_warning() const;
-  /// Returns the znodes that reserve a lock or pause an election. They are not imported, and a file has no stat for them.
+  /// Returns the file's lock reservations and election pauses, which are not imported. Their stats are empty, because
+  /// an export contains no stats.
   [[nodiscard]] const std::vector<tree_node>& holds() const noexcept { return holds_; }
 
   void expect(std::vector<std::size_t> /*which*/) override {}
@@ -59,7 +60,7 @@ class import_file final : public node_source {
   std::vector<std::size_t> hashes_;  ///< The hash of each line, to detect that the file changes.
   std::size_t started_exports_ = 0;
   std::size_t ended_exports_ = 0;
-  std::uint64_t announced_ = 0;  ///< The number of znodes according to the last lines of exports.
+  std::uint64_t announced_ = 0;  ///< The sum of the totals that each export states in its last line.
   bool has_counters_ = false;
   /// For each parent of znodes with sequential names, the highest sequence number plus 1.
   std::unordered_map<std::string, std::int64_t> named_counters_;

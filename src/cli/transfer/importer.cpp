@@ -23,7 +23,8 @@
 namespace zkr::cli {
 namespace {
 
-// A larger znode is sent alone. If the server rejects it and closes the connection, no other request is lost.
+// A znode with more data than this is written while no other request is in flight. The server may reject it as too
+// large and close the connection, which would lose the other requests too.
 constexpr std::size_t usual_bytes = 1'000'000;
 
 std::size_t data_bytes(const exported_node& node) { return node.data ? node.data->size() : 0; }
@@ -258,8 +259,8 @@ std::vector<counter_goal> importer::counter_goals() const {
   for (std::size_t i = 0; i < states_.size(); ++i) {
     if (states_[i] == state::missing && entry(i).parent != node_source::no_parent) ++expected[entry(i).parent];
   }
-  // Include even the counters that creating the children should raise far enough, because a child can vanish from the source
-  // before it is copied.
+  // Creating a znode's children raises its sequence counter, often far enough. Include such a counter anyway, because a
+  // child can vanish from the source before it is copied.
   std::vector<counter_goal> goals;
   for (std::size_t i = 0; i < states_.size(); ++i) {
     const bool is_quota = to_.chroot.empty() && is_at_or_below(entry(i).path, "/zookeeper");

@@ -44,11 +44,13 @@ class importer {
   /// Handles the root of the ensemble or chroot, which always exists. If it has no data, it receives the source's data.
   /// It counts as a conflict only if the source's data or ACL would otherwise be lost.
   result<void> examine_root();
-  /// Prepares a move; call it after `compare`. `write` will then recreate each existing target znode whose source has no
-  /// children, because the target might be a container or TTL znode. Recreating also keeps two moves in opposite directions
-  /// from deleting each other's only copy. See `select_for_recreation` for the parameter and the errors.
+  /// Prepares a move; call it after `compare`. `write` will then recreate each existing target znode whose source has
+  /// no children. Such a target might be a container or TTL znode, which the server would delete with the moved data.
+  /// Recreating the target also makes a concurrent move in the opposite direction see a change, so that the two moves
+  /// cannot delete both copies. See `select_for_recreation` for the parameter and the errors.
   result<void> require_persistent_leaves(bool may_write);
-  /// Fails if the data of a childless source would go into a znode that is probably a container; see `check_lock_parent`.
+  /// Fails if a source znode without children would be written into an existing znode that looks like the parent of a
+  /// lock. That znode is probably a container, which the server would delete with the data; see `check_lock_parent`.
   [[nodiscard]] result<void> check_lock_parents() const;
   /// Returns the source entries whose existing target may be the index znode of a configuration store.
   [[nodiscard]] const std::vector<std::size_t>& possible_stores() const noexcept { return possible_stores_; }
@@ -87,10 +89,12 @@ class importer {
   [[nodiscard]] std::string done() const;
   /// Returns the number of writes that may have been applied although `done` does not count them.
   [[nodiscard]] std::size_t unknown_writes() const noexcept { return unknown_; }
-  /// Returns the credentials that a second run needs to apply the deferred ACLs, or "". The credentials give access to the
-  /// unfinished znodes, so they are returned only if the ACLs name no owner who could continue instead.
+  /// After a failure, returns the credentials that a second run needs to replace the temporary ACLs with the final
+  /// ones, or "". These credentials are a secret that gives access to the unfinished znodes. They are therefore
+  /// returned only if the final ACLs name no owner who could run the command instead.
   [[nodiscard]] std::string login_to_continue() const;
-  /// Whether a second run needs this user's key or the permissions of an owner, to apply the deferred ACLs.
+  /// Whether some znodes still have a temporary ACL for a generated helper_login. A second run then needs this user's
+  /// key file, or the permissions of the znodes' owner, to set the final ACLs.
   [[nodiscard]] bool needs_key_to_continue() const { return !deferred_acls_.empty() && login_.is_generated(); }
   [[nodiscard]] const node_source& source() const noexcept { return from_; }
   [[nodiscard]] node_source& source() noexcept { return from_; }
@@ -148,8 +152,8 @@ class importer {
   std::vector<std::size_t> bare_parents_;                ///< The znodes for `check_lock_parents`.
   std::vector<std::size_t> possible_stores_;             ///< In order.
   store_copy stores_;
-  /// The overwritten znodes that get data but no children. Those that have had children before are counted separately,
-  /// because the server deletes a container only if it has had children.
+  /// The overwritten znodes that get data but no children, for type_warning(). `used_leaves_` have had children before, so
+  /// the server deletes them if they are containers or have a TTL. It deletes `unused_leaves_` only if they have a TTL.
   node_tally used_leaves_;
   node_tally unused_leaves_;
   std::int32_t root_version_ = any_version;

@@ -122,7 +122,7 @@ result<bool> ends_overlap(tree_end& one, tree_end& other) {
   const std::string there = other.whole_path();
   if (!is_at_or_below(here, there) && !is_at_or_below(there, here)) return false;
   if (one.servers == other.servers) return true;
-  // The deepest common ancestor of both ends that both clients can see.
+  // Choose a znode that both clients can see and compare: the higher of the two paths, or a chroot if that lies deeper.
   std::string shared = here.size() < there.size() ? here : there;
   for (const std::string* chroot : {&one.chroot, &other.chroot}) {
     if (chroot->size() > shared.size()) shared = *chroot;

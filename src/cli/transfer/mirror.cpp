@@ -86,7 +86,7 @@ result<void> check_surplus(const std::string& top, const std::vector<tree_node>&
   if (std::ssize(surplus) <= always_allowed) return {};
   const node present{};
   const recipes::znode_facts source{[&](const std::string& path) { return wanted.find(path) ? &present : nullptr; }};
-  // Queues drain, so the tasks of a queue that the source still has do not count.
+  // Workers delete finished tasks, so a missing task is no sign of data loss if the source still has its queue.
   const auto is_task = [&source](const std::string& path) {
     return recipes::work_queue_use({recipes::znode_action::merge, source, path}).has_value();
   };
@@ -162,7 +162,8 @@ result<void> mirror_pass::compare(const std::string& top) {
   work_.emplace(to, *tree_, "mirror", existing_nodes::replaced, login_, shown_);
   if (asked_.counters == counter_policy::skip) work_->skip_counters();
   surplus_ = find_surplus(*there, *tree_);
-  // A repeated pass covers only one recipe, most of whose znodes may change at once.
+  // Check for a mass deletion only in the pass over the whole tree. A repeated pass covers a single recipe, in which
+  // most znodes can disappear in normal use.
   if (top == from.path && !asked_.allow_empty) {
     if (auto checked = check_surplus(top, *there, surplus_, *tree_); !checked) return checked;
   }
@@ -222,13 +223,14 @@ std::set<std::string> mirror_pass::changed_recipes() const {
   for (const std::string& store : work_->stores().rejected())
     tops.insert(moved_path(store, ends_.to.path, ends_.from.path));
   for (const auto& changed : tree_->changes()) {
-    const std::string recipe = torn_recipe(*tree_, changed);  // It ends with the recipe's path.
+    const std::string recipe = torn_recipe(*tree_, changed);  // A text such as "the work queue /q".
     if (!recipe.empty()) tops.insert(recipe.substr(recipe.find('/')));
   }
   return tops;
 }
 
-// A pass over one recipe is short, so it can fit between two changes even if the whole tree is large.
+// Mirrors one recipe again, until the recipe stays unchanged during a pass. Such a pass is short, so it can succeed
+// even if the whole tree is too large to be copied between two changes.
 result<void> mirror_pass::repeat(const std::string& top) {
   for (int attempt = 1;; ++attempt) {
     mirror_pass again(ends_, asked_, login_, shown_);

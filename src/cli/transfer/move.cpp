@@ -33,7 +33,8 @@ class move_permission_check {
 
   enum class step { deletion, guard_beside, guard_inside };
 
-  /// Returns those of `znodes` for which the step is denied. It tries the step once for each ACL that is not open.
+  /// Returns those of `znodes` for which the server denies the step `what`. It tests the step on the server once for
+  /// each distinct ACL, unless that ACL gives the needed permissions to every client.
   [[nodiscard]] result<std::vector<std::size_t>> denied(step what, std::vector<std::size_t> znodes) const {
     const std::int32_t needed =
         (what == step::deletion ? 0 : perms::create) | (what == step::guard_beside ? 0 : perms::remove);
@@ -102,7 +103,8 @@ result<void> check_move_permissions(const tree_end& from, const live_tree& tree)
 }
 
 constexpr copy_purpose to_move{"mv", "already exist with different data or ACLs", "--replace to overwrite them", ""};
-// A parent that was deleted and recreated reuses its sequence numbers, so equal names may have different data.
+// The messages for a conflict between sequential znodes. If a move has deleted the source's parent and a client has
+// recreated it, the sequence numbers start again, so the same name can belong to unrelated znodes at the two ends.
 constexpr copy_purpose to_move_sequential{
     "mv", to_move.exist,
     "another TARGET if an earlier move has deleted a part of SOURCE, because a client may have reused the names of "
@@ -113,7 +115,8 @@ constexpr copy_purpose to_move_sequential{
 struct move_facts {
   /// This run has created the target, so the target holds no znode that an earlier move has deleted from the source.
   bool is_new_target = false;
-  bool needs_replace = false;  ///< A second run would find tasks at both ends, and this run has no --replace.
+  /// A second run needs --replace, which this run lacks, because it would find a work queue's tasks at both ends.
+  bool needs_replace = false;
 
   [[nodiscard]] std::string advice() const {
     return fmt::format("to continue, run the command again{}", needs_replace ? " with --replace" : "");
@@ -240,7 +243,8 @@ std::optional<int> write_copies(tree_end& to, live_tree& tree, const copy_settin
   }
   const auto moves_tasks = how.replace ? result<bool>(false) : has_tasks(work);
   if (!moves_tasks.has_value()) return stop_before_writing(to_move.verb, moves_tasks.error(), shown);
-  // check_tasks_are_new() advises --replace. Skip it if that advice would hide the warning about sequential znodes.
+  // If sequential znodes conflict, skip check_tasks_are_new(). Its error would recommend --replace before the user has
+  // seen the warning of `to_move_sequential`, that --replace can overwrite the only copy of a znode.
   if (*moves_tasks && !overwrites_sequential) looked = check_tasks_are_new(work);
   if (looked && (how.replace || work.in_the_way() == 0)) looked = work.require_persistent_leaves(!how.dry_run);
   if (!looked) return stop_before_writing(to_move.verb, looked.error(), shown);
@@ -259,7 +263,8 @@ std::optional<int> copy_unchanged(tree_ends& ends, const copy_settings& how, std
   if (!nodes) return shown.fail(nodes.error());
   in_use_check users(from.session);
   for (const tree_node& one : *nodes) {
-    // The pause of an election is not copied, so it would be lost even if the whole election moved.
+    // For the znodes of an election's pause, pass no tree, so that the check rejects the move even if the whole
+    // election moves. A pause is not copied, and so would be lost.
     const auto checked = users.check(znode_action::remove, one.path, one.stat,
                                      detail::belongs_to_pause(one.path) ? std::string_view() : from.path);
     if (!checked) return stop_before_writing(to_move.verb, checked.error(), shown);

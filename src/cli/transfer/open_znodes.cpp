@@ -30,7 +30,7 @@ result<target_znode> existing_znode(std::string_view path, const result<node_acl
 }
 
 error opening_refusal(const node_source::entry& copy, const target_znode& other) {
-  // After no_auth, the message also says how to authenticate.
+  // Use no_auth if the ACL was unreadable, because the tool then adds advice on how to authenticate.
   return error(other.is_readable ? errc::invalid_state : errc::no_auth, {}, {},
                fmt::format("the copy {} would give every client the permissions {}, which the existing znode {} does "
                            "not give; protect the source, or use --allow-open",
@@ -54,7 +54,8 @@ result<target_znode> find_nearest_znode(const importer& work, std::string_view p
 /// Whether a copied znode would be more open than the target tree around it. An open znode within a protected source does
 /// not count, because it is open on purpose.
 bool opens_tree(const importer& work, const node_source::entry& copy, const target_znode& above) {
-  // Many ensembles protect only their root, and leave the applications below it open. ZKR_DEFAULT_ACL can say otherwise.
+  // Many ensembles restrict only writes to their root, and leave the applications below it open. So accept an open copy
+  // below a root that every client may read, unless ZKR_DEFAULT_ACL shows that the user wants protected znodes.
   const acl_list& setting = work.target_end().settings.other.default_acl;
   const bool wants_protection = !setting.empty() && public_permissions(setting) != perms::all;
   if (above.path == "/" && (above.public_perms & perms::read) != 0 && !wants_protection) return false;

@@ -11,11 +11,13 @@ namespace zkr::cli {
 /// @par Errors invalid_state: its detail names the queue and says what to do.
 [[nodiscard]] result<void> check_queue_merges(importer& work);
 
-/// Checks that `work` overwrites no part of a recipe without the rest, and that the target's `surplus` may be deleted.
+/// Checks that `work` does not overwrite only a part of a recipe in the target. Also checks that no process relies on
+/// the target znodes in `surplus`, which the caller is going to delete.
 /// @par Errors  Those of in_use_check::check().
 [[nodiscard]] result<void> check_target_not_in_use(const importer& work, const std::vector<std::string>& surplus = {});
 
-/// Returns whether the source has a task of a work queue. Once it is copied, a second run fails check_tasks_are_new().
+/// Returns whether the source contains a task of a work queue. If so, a second run after an interruption needs
+/// --replace, because check_tasks_are_new() would find the copied task in the target.
 [[nodiscard]] result<bool> has_tasks(importer& work);
 
 /// Checks that the target has none of the source's tasks. An equal task may be the copy that an interrupted move has made, or

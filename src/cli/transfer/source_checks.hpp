@@ -26,8 +26,8 @@ namespace zkr::cli {
 /// Prints a warning if a quota applies to the source or one of its descendants. Quotas are stored by path, in /zookeeper.
 void warn_about_quotas(const tree_end& from, std::string_view verb);
 
-/// Returns a warning for each unexpired lock reservation and election pause among `znodes`. These are never copied, and no
-/// process would create them in the target.
+/// Returns a warning for each unexpired lock reservation and election pause among `znodes`. The target will lack them,
+/// because they are never copied and no running process recreates them.
 /// @param clock The servers that have the znodes. Without these servers, or without a stat, nothing counts as expired.
 [[nodiscard]] std::vector<std::string> find_holds(const std::vector<tree_node>& znodes,
                                                   const connection_settings* clock);

@@ -74,7 +74,7 @@ bool store_copy::hold(std::size_t which, const exported_node& node) {
 result<std::map<std::size_t, exported_node>> store_copy::release(operations target) {
   request_window window;
   for (auto& [which, node] : held_) {
-    node.data = verified_[which];  // The source may have a later index by now.
+    node.data = verified_[which];  // Write the index that was verified; the source may have a newer one.
     const auto index = recipes::parse_index(*node.data);
     if (!index || index->entries.empty()) {
       rejected_.insert(node.path);

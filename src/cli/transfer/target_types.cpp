@@ -53,8 +53,8 @@ result<void> check_lock_parent(const tree_end& to, const std::string& path) {
 }
 
 bool may_have_ttl_nodes(operations on) {
-  // The create fails in any case, because its parent is missing. A server checks the znode's type before it checks the
-  // parent.
+  // Try to create a TTL znode below a missing parent, so that nothing is written. A server checks the znode's type
+  // before the parent, so the error shows whether it supports TTL znodes.
   std::random_device random;
   const auto made = on.create(fmt::format("/zkr-{:08x}{:08x}/probe", random(), random()), {},
                               {.mode = create_mode::ttl, .ttl = std::chrono::seconds(1)});

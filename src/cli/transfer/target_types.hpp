@@ -32,8 +32,9 @@ struct existing_leaf {
 };
 
 /// Returns the znodes among `leaves` that a move has to recreate in order to know that they are persistent.
-/// @param may_write  the function may delete the guards of an interrupted move.
-/// @par Errors       invalid_state: a znode has children, so it cannot be recreated, and nothing shows that it will stay.
+/// @param may_write  allows the function to delete the temporary guard znodes that an interrupted move has left behind.
+/// @par Errors       invalid_state: a znode cannot be recreated because it has children, and the server might delete it
+/// later.
 [[nodiscard]] result<std::vector<existing_leaf>> select_for_recreation(const tree_end& to,
                                                                        std::vector<existing_leaf> leaves,
                                                                        bool may_write);

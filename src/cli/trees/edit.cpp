@@ -102,7 +102,7 @@ class editor_loop final : public command_loop {
     client_.close();
     if (!file.write(path_, before.data))
       return exit_with(exit_status::failure, "cannot write {}: {}", printable(file.name()), std::strerror(errno));
-    editor_status = exit_status::signalled + SIGKILL;  // if its supervisor is killed
+    editor_status = exit_status::signalled + SIGKILL;  // This status remains if the supervisor is killed.
     start(*command_, {.environment = {{"ZKR_FILE", file.name()}}, .on_end = [this](const command_end& end) {
                         editor_status = end.terminated ? exit_status::signalled + stop_signal_ : end.status;
                         is_interrupted = end.interrupt == SIGINT;
@@ -191,7 +191,7 @@ int edit_node(const connection_settings& settings, const std::string& path, cons
     if (!editing.editor_status) return exit_status::failure;
     status = finish_edit(settings, path, editing, *editing.editor_status);
     if (!editing.is_interrupted) return status;
-  }                   // This removes the file, which a signal would leave behind.
+  }                   // Leaving the scope deletes the file. Dying of the signal below would skip the destructor.
   ::kill(0, SIGINT);  // The editor had the terminal, so a calling script has not received the signal.
   end_by(SIGINT);
   return status;

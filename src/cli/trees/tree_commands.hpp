@@ -14,7 +14,8 @@ struct find_request {
   std::string path;
   std::string name;  ///< A pattern.
   bool ephemeral = false;
-  std::optional<std::int64_t> owner;  ///< A session. JSON has 0 for an unknown one, which matches no znode.
+  /// A session ID. 0, which JSON output shows for an unknown owner, matches no znode.
+  std::optional<std::int64_t> owner;
   bool empty = false;
   bool world_writable = false;
   std::optional<std::uint64_t> larger;  ///< Bytes.

@@ -126,7 +126,7 @@ class overview_watch {
       if (!survey_.valid() || survey_.wait_for(duration::zero()) != std::future_status::ready) continue;
       const bool is_first = report_.empty();
       const auto survey = survey_.get();
-      // The pause keeps the load of a large tree low.
+      // Pause for twice as long as the survey took, so that a large tree does not keep the servers busy.
       const auto now = boot_clock::now();
       next_ = now + std::clamp<duration>(2 * (now - started_), std::chrono::seconds(2), std::chrono::seconds(30));
       report_ = overview_report(asked_, survey);

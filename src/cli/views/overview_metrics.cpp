@@ -19,9 +19,9 @@ struct recipe_sample {
 
 bool is_plain_lock(const recipe_status& recipe) { return recipe.kind() == "lock" || recipe.kind() == "semaphore"; }
 
-/// Whether the recipe has priority under the limit on the number of series. Applications create locks by the thousand, so a
-/// healthy lock gets only the series that other recipes leave. A dropped healthy lock does not count as omitted, because
-/// that would turn off the alerts for missing recipes.
+/// Whether the recipe's series have priority under the limit on their number. All recipes do, except healthy locks and
+/// semaphores, which applications create by the thousand. If there is no room for such a lock, it is not counted as
+/// omitted, because the alerts for missing recipes are turned off while any recipe is omitted.
 bool needs_room(const recipe_status& recipe) { return !is_plain_lock(recipe) || !recipe.findings.empty(); }
 
 /// Collects the series of one recipe.

@@ -23,7 +23,7 @@ struct zkcli_word {
 
 constexpr std::string_view quota_advice = "zkr has no commands for quotas, which are znodes below /zookeeper/quota";
 
-// The commands are in lower case.
+// The commands and options of zkCli.sh that zkr lacks, with advice. The commands are written in lower case here.
 constexpr zkcli_word zkcli_words[] = {
     {"", "addauth", "use ZKR_AUTH"},
     {"", "addwatch", "use 'zkr watch'"},

@@ -107,7 +107,8 @@ int print_help_topic(const unknown_word& help, const std::vector<std::string>& a
   return print_raw(help_text(*topic));
 }
 
-/// Collects what the code that all commands share needs to know about the chosen command's options.
+/// Records in `line` which options were parsed for `scope` and its chosen subcommands. It also records the entries of
+/// --acl, as the ACL for a chroot that has to be created.
 void note_parsed_options(const CLI::App& scope, command_line& line) {
   line.typed.insert(line.typed.end(), scope.parse_order().begin(), scope.parse_order().end());
   if (const auto* const acl = scope.get_option_no_throw("--acl")) {
@@ -128,7 +129,8 @@ void hide_given_secrets(const std::vector<std::string>& arguments) {
       hide_secrets_of(word);
       continue;
     }
-    // A message quotes an option's name or its value, which follows '=' or a single letter.
+    // An error message may quote an option's name or its value alone, so register the secrets in each part. The value
+    // follows '=', or the letter of a short option.
     const auto equals = word.find('=');
     hide_secrets_of(word.substr(0, equals));
     if (equals != std::string_view::npos) hide_secrets_of(word.substr(equals + 1));
@@ -167,7 +169,7 @@ int run_tool(int argc, char** argv) {
     declare(app, line);
     if (!needs_all && find_command(app, arguments[index]) != nullptr) break;
   }
-  app.footer(footer);  // Set only now, because commands would inherit it.
+  app.footer(footer);  // Set this after declaring the commands, which would otherwise inherit it.
   for (auto* command : app.get_subcommands({})) {
     // Without this callback, CLI11 2.1 reads the environment variables of every command, which would overwrite the
     // options of the chosen command.

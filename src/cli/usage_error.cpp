@@ -13,7 +13,8 @@
 namespace zkr::cli {
 namespace {
 
-/// Explains a word that may begin a COMMAND without `--` before it. The options after it, such as -h, may be COMMAND's.
+/// Prints a usage error if an unexpected argument may be the start of a COMMAND that lacks the `--` before it. The
+/// parser has then taken COMMAND's options, such as -h, for options of zkr.
 std::optional<int> reject_command_without_dashes(const CLI::App& app, const std::vector<std::string>& typed,
                                                  const std::optional<unknown_word>& unknown) {
   const CLI::App& chosen = chosen_command(app);
@@ -21,7 +22,7 @@ std::optional<int> reject_command_without_dashes(const CLI::App& app, const std:
   if (wrapped_command_of(chosen) == wrapped_command::none || left.empty() || left.front().starts_with('-'))
     return std::nullopt;
   const auto position = static_cast<std::size_t>(std::find(typed.begin(), typed.end(), left.front()) - typed.begin());
-  if (unknown && unknown->index < position) return std::nullopt;  // it may be that option's value
+  if (unknown && unknown->index < position) return std::nullopt;  // The argument may be an unknown option's value.
   return usage_error(
       chosen, fmt::format("the argument '{}' was not expected; if it begins COMMAND, put -- before it", left.front()));
 }

@@ -46,7 +46,8 @@ std::string wrap_example(std::string_view command, std::size_t columns) {
   return text + line + '\n';
 }
 
-/// A short term keeps its explanation beside it. An example gets it below, as a comment.
+/// Wraps an item of a list. If the item starts with a short term, such as an exit status, the explanation stays beside
+/// the term. If it starts with an example command, the explanation goes below the command, as a shell comment.
 std::string wrap_item(std::string_view item, std::size_t columns) {
   constexpr std::size_t last_side_column = 12;
   const std::size_t gap = std::min(item.find("  ", item_indent.size()), item.find('\n'));

@@ -57,7 +57,8 @@ class call : public std::enable_shared_from_this<call> {
   std::optional<std::weak_ptr<const void>> watch_owner;
   bool has_watch = false;
   bool creates_ephemeral = false;  ///< A create in an ephemeral mode. Transactions do not set it.
-  /// If a recipe commits this transaction, the number of leading operations on the wire that come from the application.
+  /// A recipe can append its own operations to a transaction of the application. This is the number of leading
+  /// operations on the wire that are the application's.
   std::size_t of_application = 0;
   /// The watch is persistent and recursive (watch_registry_trees.cpp). This call and its handler live as long as the
   /// watch.
@@ -68,7 +69,7 @@ class call : public std::enable_shared_from_this<call> {
   bool goes_first = false;  ///< It overtakes non-urgent calls, but waits for the send window.
   /// The number of the lease renewal that this call is, or 0. Only the lease keeper waits for a renewal.
   std::uint64_t heartbeat = 0;
-  bool blocking = false;      ///< Waits for room instead of failing with `overloaded`.
+  bool blocking = false;      ///< At max_in_flight, it waits instead of failing with `overloaded`.
   bool asks_support = false;  ///< It only asks what the server supports (server_support).
   /// The generation of the only session in which the call may be sent, or 0 for any session.
   std::uint64_t generation = 0;
@@ -91,9 +92,11 @@ class call : public std::enable_shared_from_this<call> {
   support_role role = support_role::none;
   wire::opcode sent_as = wire::opcode::notification;  ///< `type`, or its replacement if the server lacks `type`.
   std::size_t ephemeral_bytes = 0;  ///< What the request has reserved in the session's ephemeral_budget.
-  read_groups groups{};             ///< The send window's groups for the first znode whose data the call reads.
-  std::size_t large_reads = 0;      ///< See request_weight. It is constant while the call is in flight.
-  send_window::stamp stamp;         ///< The state of the connection when the latest attempt was sent.
+  /// Identifies znodes of probably the same size as the first one that the call reads. The send window uses it to
+  /// predict large replies.
+  read_groups groups{};
+  std::size_t large_reads = 0;  ///< See request_weight. It is constant while the call is in flight.
+  send_window::stamp stamp;     ///< The state of the connection when the latest attempt was sent.
 
   struct stopper {
     std::weak_ptr<client_core> core;

@@ -20,7 +20,7 @@ enum class core_timer : std::uint8_t {
   retry,          ///< A throttled request of the client's own is due again.
   session_loss,   ///< A suspended session counts as lost.
   reopen,         ///< The client opens its next transport.
-  attempt,        ///< The client stops sending an earlier session's ID in handshakes.
+  attempt,        ///< The period ends in which handshakes ask for an earlier session.
   chroot_check,   ///< The client repeats a throttled check of the chroot.
   stray_search,   ///< The client retries an interrupted search for leftover ephemeral znodes.
   watch_poll,     ///< The client polls znodes whose watches have been silent.

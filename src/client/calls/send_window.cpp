@@ -104,15 +104,17 @@ void send_window::on_reply(request_weight one, const stamp& sent, std::size_t re
     size_.large_reads = std::max(initial.bytes * one.reads / reply_bytes,
                                  in_target(std::max(one.reads, sent.in_flight.large_reads), now - sent.began));
   }
-  // After one huge reply, more may follow. The second term assumes that one comes once per `reads_since_long_reply_` reads.
+  // Estimate how many reads fit into the target delay, in two ways. The first uses the time that the reads in flight
+  // have taken. The second assumes that the last huge reply recurs once in every `reads_since_long_reply_` reads.
   const auto measured =
       std::min(in_target(sent.in_flight.reads, now - sent.began), in_target(reads_since_long_reply_, long_reply_));
-  // If replies are late although they are small, the server is slow, and a narrower window would not help.
+  // `small` is the number of reads whose replies, at the observed size, add up to `initial.bytes`. The window stays at
+  // least that wide: if so little data arrives late, the server is slow, and a narrower window would not help.
   const auto small = scaled(sent.in_flight.reads, static_cast<double>(initial.bytes) /
                                                       static_cast<double>(received_bytes_ - sent.received_bytes));
   const auto reads = std::max({std::size_t{1}, measured, small});
-  // A few prompt replies do not show that the window is too wide, so they leave it unchanged. A worker that alternates
-  // between batches and single calls thus keeps its wide window.
+  // If the reply was prompt and only a few reads were in flight, the low estimate says nothing about the connection, so
+  // keep the window. A worker that alternates between batches and single calls thus keeps its wide window.
   if (now - sent.began <= target && 2 * reads < most_reads(sent.in_flight, now)) return;
   size_.reads = reads;
   stale_at_ = now + target + session_timeout / 20;

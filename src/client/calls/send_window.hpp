@@ -15,13 +15,15 @@ namespace zkr::detail {
 struct request_weight {
   std::size_t reads = 0;  ///< The znodes whose data or children the replies carry.
   std::size_t bytes = 0;  ///< The size of the requests.
-  /// The reads that are expected to be large, because a similar znode just was (read_groups).
+  /// The reads whose replies are expected to be large, because a recent reply for a similar znode was large (see
+  /// read_groups).
   std::size_t large_reads = 0;
 };
 
 /// The keys of two groups of znodes that probably have a size similar to a given znode: its siblings, and all znodes at its depth.
 using read_groups = std::array<std::size_t, 2>;
-/// @param is_of_recipe Recipes get separate depth groups, so that the application's small reads do not hide a cache's large ones.
+/// @param is_of_recipe Whether a recipe makes the read. Such reads are grouped by depth apart from the application's reads.
+/// Otherwise the application's small replies would make the window forget that a cache's znodes at the same depth are large.
 [[nodiscard]] read_groups groups_of_read(std::string_view path, bool is_of_recipe) noexcept;
 
 /// The flow control of a connection. A lease renewal cannot overtake earlier requests, so the window admits only as much as the
@@ -42,7 +44,8 @@ class send_window {
   /// Returns the separate limit for reads of large znodes. Quick replies to other reads cannot raise this limit.
   [[nodiscard]] std::size_t most_large_reads() const noexcept { return size_.large_reads; }
   [[nodiscard]] bool has_large_znodes(const read_groups& groups) const noexcept;
-  /// Records the sizes in a reply. After a large znode, a group counts as large until it has returned `initial.reads` small ones.
+  /// Records the size of a reply for these groups of znodes. After one large reply, the window expects large replies
+  /// from a group until `initial.reads` reads of that group have been small.
   void on_read(const read_groups& groups, std::size_t reads, std::size_t bytes);
   /// A request always fits if no other one is in flight.
   [[nodiscard]] bool admits(request_weight one, request_weight in_flight, time_point now) const noexcept;
@@ -54,7 +57,8 @@ class send_window {
     received_bytes_ += reply_bytes;
     progress_at_ = now;
   }
-  /// Records the round trip of a request. Writes take precedence over reads, because a lease renewal is a write.
+  /// Records the round-trip time of a request. After the first write, reads are ignored, because the window has to
+  /// predict the delay of a lease renewal, which is a write.
   void on_round_trip(duration took, bool is_write) noexcept;
 
  private:
@@ -66,7 +70,8 @@ class send_window {
   request_weight size_ = initial;
   std::vector<large_group> large_groups_;  ///< The latest one is last.
   std::size_t received_bytes_ = 0;
-  duration long_reply_{};  ///< The duration of the latest reply that blocked the connection for more than T/20.
+  /// The duration of the latest reply that blocked the connection for more than 1/20 of the session timeout.
+  duration long_reply_{};
   std::size_t reads_since_long_reply_ = 0;
   duration round_trip_{};  ///< The time of the quickest write or, before the first write, of the quickest read.
   bool has_written_ = false;

@@ -41,8 +41,8 @@ constexpr std::size_t feature_index(wire::opcode type) noexcept {
   return number < feature_indexes.size() ? feature_indexes[number] : universal;
 }
 
-/// Returns after how many lost connections the client tests a request type by sending it alone. A type that every supported
-/// Apache server has is tested one loss later.
+/// Returns how many connections must be lost with this request type in flight before the client tests the type by sending it
+/// alone. The number is higher for a type that every supported Apache server has, because the type is then an unlikely cause.
 constexpr std::uint8_t suspicious_losses(std::size_t index) noexcept {
   return optional_requests[index].since > oldest_apache ? 1 : 2;
 }
@@ -76,7 +76,8 @@ void server_support::connected(bool keeper, bool exact_zxid) noexcept {
   closing_ = provoked_ = checked_ = false;
 }
 
-// Keeper's recursive watches are of no use even if it has them: their events do not say which znode has changed.
+// Enables the request types that ClickHouse Keeper's feature flags announce. Recursive watches stay disabled even if
+// Keeper has them, because their events do not say which znode has changed.
 void server_support::take_keeper_flags(std::string_view flags) noexcept {
   needs_flags_ = false;
   features_.fill({.state = knowledge::disabled});
@@ -88,8 +89,8 @@ void server_support::take_keeper_flags(std::string_view flags) noexcept {
   enable(wire::opcode::remove_watches, wire::keeper_feature::persistent_watches);
 }
 
-// Whether a request type counts as missing. An upgrade restarts the server, so the client tries a missing type again only
-// after a lost connection.
+// Whether a request type counts as missing. A server gains a type only through an upgrade, which ends its connections.
+// So the client tries a missing type again only after an unrelated disconnection, and not before `retry_at`.
 bool server_support::lacks(feature& one, time_point now) noexcept {
   if (one.state == knowledge::missing && one.may_have_changed && now >= one.retry_at) {
     one.state = knowledge::unknown;

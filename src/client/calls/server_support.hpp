@@ -94,7 +94,7 @@ class server_support {
     std::uint8_t losses = 0;        ///< Consecutive connections that ended before the first reply to this type.
     std::uint8_t hang_ups = 0;      ///< Consecutive tests that ended with a closed connection.
     bool counted = false;           ///< Whether `losses` includes this connection.
-    bool may_have_changed = false;  ///< Whether an unrelated disconnection may mean that the server was upgraded.
+    bool may_have_changed = false;  ///< Whether an unrelated disconnection has happened, as in an upgrade.
     time_point retry_at = {};
     bool was_answered = false;  ///< Whether any server has ever answered the type.
   };

@@ -16,7 +16,8 @@ namespace zkr::detail {
 class acl_trial {
  public:
   /// @param path A znode that does not exist, although its parent does. Otherwise the first operation fails.
-  /// @param needed The permissions to try. DELETE implies CREATE, because it needs a child. ADMIN is not tried.
+  /// @param needed The permissions to test. Testing DELETE also tests CREATE, because a child must be created first.
+  /// ADMIN is not tested.
   acl_trial(const std::string& path, const acl_list& acl, std::int32_t needed) {
     const auto tries = [&](std::int32_t permissions, std::string_view name) {
       if ((needed & permissions) != 0) tried_.push_back(name);

@@ -85,8 +85,8 @@ class server_follower final : public session_listener, public std::enable_shared
       look_again_ = true;
       return;
     }
-    // Servers may describe the same configuration differently, each with another address for itself. If each description
-    // replaced the list, the client could move from server to server forever.
+    // Compare versions rather than texts, because each server may give another address for itself in the same configuration.
+    // If every different text replaced the server list, the client could move from server to server forever.
     const bool is_new = followed_.empty() || version_of(text) != version_of(followed_);
     // If TLS verifies host names, keep the user's servers, because the certificates may match only those names.
     const bool may_remove = is_new && !(tls && tls->check_names);

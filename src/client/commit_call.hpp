@@ -37,12 +37,13 @@ struct encode_transaction {
     }
     return all;
   }
-  /// Returns the operation if it is a create that needs an extra set to get its stat, and otherwise null.
+  /// Returns the operation if it is a create whose caller wants the new znode's stat, and otherwise null. The client
+  /// appends a set to such a create, because the result of the set contains the stat.
   [[nodiscard]] static const transaction::create_op* with_stat(const transaction::operation& one) {
     const auto* created = std::get_if<transaction::create_op>(&one);
     return created != nullptr && created->with_stat ? created : nullptr;
   }
-  /// Returns the operation if it is a check that needs an extra check of its guard, and otherwise null.
+  /// Returns the operation if it is a check that names a second znode, `guard`, which must exist too. Otherwise returns null.
   [[nodiscard]] static const transaction::check_op* with_guard(const transaction::operation& one) {
     const auto* check = std::get_if<transaction::check_op>(&one);
     return check != nullptr && !check->guard.empty() ? check : nullptr;
@@ -81,7 +82,8 @@ struct encode_transaction {
 };
 
 struct decode_transaction {
-  /// The indexes on the wire of the extra operations, each of which belongs to the preceding one.
+  /// The indexes on the wire of the operations that the client has added (see has_hidden_part()). Each belongs to the
+  /// user's operation before it, and gets no result of its own.
   std::vector<std::size_t> hidden = {};
 
   [[nodiscard]] static decode_transaction of(const transaction& writes) {

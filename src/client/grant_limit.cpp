@@ -39,7 +39,8 @@ void grant_limit::move_to(time_point until) noexcept {
 
 namespace {
 
-/// Owns the underlying grant of a limited grant. The limited grant's state keeps it alive. All steps run on the loss thread.
+/// Implements make_limited(). It owns the underlying grant, and ends the limited grant at the deadline. The limited
+/// grant's grant_state keeps this object alive. All steps run on the loss thread.
 class limit_guard : public std::enable_shared_from_this<limit_guard> {
  public:
   limit_guard(grant of, std::shared_ptr<grant_limit> limit)
@@ -79,7 +80,8 @@ class limit_guard : public std::enable_shared_from_this<limit_guard> {
     step next;
     void operator()() const {
       if (of->core_->forked()) return;
-      if (of->limit_->has_passed()) of->passed_ = true;  // even if the deadline moves again before the step runs
+      // Remember that the deadline has passed, because another thread may extend it before `next` runs.
+      if (of->limit_->has_passed()) of->passed_ = true;
       (void)of->at(of->limit_->now(), next);
     }
   };
@@ -108,7 +110,7 @@ class limit_guard : public std::enable_shared_from_this<limit_guard> {
       return;
     }
     if (derived.released())
-      return;  // Another thread has just released it, and has not yet released the underlying grant.
+      return;  // Another thread has just released the limited grant, and is about to release the underlying grant.
     const auto lease_end = base_.valid_until();
     if (!base_.held()) return;  // the underlying grant reports its own loss, and decides when its znode is deleted
     lost_ = true;
@@ -133,7 +135,8 @@ class limit_guard : public std::enable_shared_from_this<limit_guard> {
   const std::shared_ptr<grant_limit> limit_;
   std::weak_ptr<grant_state> derived_;
   time_limit grace_;
-  std::optional<time_point> promised_;  // the latest valid_until() of a grant that yields
+  // After a request for a handoff, the latest valid_until() that the holder may have read.
+  std::optional<time_point> promised_;
   std::atomic<scheduler::timer> timer_ = 0;
   std::atomic<bool> passed_ = false;
   bool lost_ = false;

@@ -39,8 +39,9 @@ class grant_limit {
   std::stop_source changed_{std::nostopstate};  // guarded by mutex_
 };
 
-/// Returns a grant that wraps `of`, and also ends when `limit` passes. `of` is released when the holder releases the
-/// wrapper, and at the latest when every valid_until() that the holder may have read has passed.
+/// Returns a grant that wraps `of`, and also ends when `limit` passes. Releasing the wrapper releases `of`. If `limit`
+/// passes first, the holder may still rely on a valid_until() that it has read earlier. `of` is then released when that
+/// time is over.
 [[nodiscard]] grant make_limited(grant of, std::shared_ptr<grant_limit> limit);
 
 }  // namespace zkr::detail

@@ -40,8 +40,9 @@ inline constexpr std::size_t pause_key_at = std::string_view("pause-00000000-000
                                 (name.ends_with('s') || name.ends_with("-never")));
 }
 
-/// Whether the znode is the state of running processes, and not stored data. That includes the persistent znodes of a lock
-/// reservation or an election pause, because a copy of them would block the copied lock or election.
+/// Whether the znode describes running processes, and so should not be copied like stored data. Besides ephemeral
+/// znodes, that is true of the persistent znodes of a lock reservation or an election pause, whose copies would block
+/// the copied lock or election.
 [[nodiscard]] inline bool counts_as_ephemeral(std::string_view path, const stat_t& stat) {
   return stat.ephemeral_owner != 0 || holds_without_session(path) || belongs_to_pause(path);
 }

@@ -29,7 +29,8 @@ void async_get_batch(const operations& from, std::vector<std::string> paths, han
 void async_read_all(const operations& from, std::vector<std::string> paths, handler<std::vector<result<node>>> done,
                     call_options wait = {});
 
-/// Reads a znode whose path starts at the servers' root. The libzookeeper transport applies the chroot all the same.
+/// Reads a znode by its absolute path on the servers, ignoring the client's chroot. The libzookeeper transport cannot
+/// do that, and still prepends the chroot.
 void async_get_beyond_chroot(const operations& from, const std::string& path, handler<node> done);
 
 }  // namespace zkr::detail

@@ -13,8 +13,8 @@
 
 namespace zkr::detail {
 
-/// Returns a handle whose handlers run on the client's step strand, which the application cannot block. Like blocking
-/// calls, its calls wait instead of failing with `overloaded`.
+/// Returns a handle whose handlers run on an internal strand, which the application's handlers cannot block. If
+/// `max_in_flight` is reached, a call through this handle waits instead of failing with `overloaded`.
 [[nodiscard]] operations on_step_strand(const operations& client);
 [[nodiscard]] bool has_client(const operations& client) noexcept;
 /// Returns `wait`, with client_options::operation_timeout if it has no timeout.
@@ -25,9 +25,9 @@ namespace zkr::detail {
 /// Returns the pause before a retry, which doubles with the number of earlier `failures`, up to a second.
 [[nodiscard]] duration retry_pause(const operations& client, int failures) noexcept;
 
-/// The base class of an operation that has several steps, and is not a machine. The steps run on one strand, under one
-/// deadline and one stop token. The operation completes once, when none of its steps is in flight. Nothing that it has sent
-/// is applied after that, unless its error has outcome::unknown.
+/// The base class of an operation that takes several requests, and is not written as a recipes::machine. The steps run
+/// on one strand, under one deadline and one stop token. The operation completes once, when none of its steps is in
+/// flight. No write of the operation is applied after that, unless the operation's error has outcome::unknown.
 ///
 /// A derived class implements begin(). It sends requests with read() and write(), which retry them. For any other step, it
 /// gets a handler from step(), write_step() or machine_step(), and the options from remaining(). Only these handlers own the

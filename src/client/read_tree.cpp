@@ -17,10 +17,11 @@ bool path_before(const tree_node& a, const tree_node& b) noexcept {
                                       [&](char one, char other) { return rank(one) < rank(other); });
 }
 
-/// Lists every znode, which also returns its stat, and then reads the data in batches.
+/// Reads a tree. It lists the children of each znode, which also returns the znode's stat, and then reads the data in
+/// batches.
 ///
-/// The stats give the size of each batch in advance. A guess would not do, because a reply that is too large costs the
-/// connection, and the client's other calls wait behind all the data that is in flight.
+/// The data lengths in the stats give the size of each batch's reply in advance. A guess would not do, because an
+/// oversized reply breaks the connection, and because much data in flight delays the client's other calls.
 class tree_reader final : public detail::multi_step_operation<std::vector<tree_node>> {
  public:
   tree_reader(const operations& client, std::string path, read_tree_options how, call_options wait)
@@ -58,8 +59,8 @@ class tree_reader final : public detail::multi_step_operation<std::vector<tree_n
     if (outstanding() == 0 && !ended()) succeed(std::move(found_));
   }
 
-  /// Whether another request fits into the window. Each listed znode counts as one request until its data is read, because
-  /// it needs its own request if the server rejects the batch.
+  /// Whether another request fits into the limit on requests in flight. A znode that is listed but not yet read counts
+  /// as one request, because it will need a request of its own if the server rejects its batch.
   [[nodiscard]] bool has_room() const noexcept {
     return outstanding() - batches_ + reading_ + unread_.size() < window_;
   }

@@ -10,9 +10,9 @@
 namespace zkr {
 namespace {
 
-/// Reads the whole tree, and then deletes it from the leaves upwards. A znode is read again if its deletion finds new
-/// children or loses its reply, because the znode or a child may then belong to another session. With
-/// `including_ephemerals`, the first pass is skipped, and znodes are read only in these two cases.
+/// Reads the whole tree to check that no znode is in use, and then deletes the tree from the leaves upwards. A znode is read
+/// again if its deletion fails with `not_empty` or gets no reply, because another session may have created a child or
+/// recreated the znode. With `including_ephemerals`, the first pass is skipped, and znodes are read only in these two cases.
 ///
 /// If many znodes are ready, they share a transaction. The znodes of a rejected transaction are deleted one at a time.
 class tree_remover final : public detail::multi_step_operation<void> {
@@ -54,8 +54,8 @@ class tree_remover final : public detail::multi_step_operation<void> {
     ready_.push_back(jobs_.insert(jobs_.end(), {std::move(which), parent, !how_.including_ephemerals}));
   }
 
-  // Takes the newest job first, which is depth first. The queue then holds the siblings along one path, and not a whole
-  // level.
+  // Takes the newest job first, so the traversal is depth first. `ready_` then holds only the siblings of the znodes on
+  // one path, instead of a whole level of the tree.
   void send_next() {
     if (is_walking_ && ready_.empty() && outstanding() == 0) {
       if (const auto own = core_->grants_in(path()); !own.empty()) {
@@ -112,9 +112,12 @@ class tree_remover final : public detail::multi_step_operation<void> {
     steps().async_remove(which->path, any_version, write_step<void>(on_answer), remaining());
   }
 
-  // Deletions bypass the retries of write(), because another session may recreate a znode before the retry.
+  // Handles the reply to a deletion. The automatic retry of write() is not used, because it could delete a znode that
+  // another session has recreated meanwhile.
   void on_removed(const std::vector<place>& all, const result<void>& answer) {
-    core_->end_grants_in(path());  // A waiter of this client may have got the lock while its znode was being deleted.
+    // A contender of this client may have acquired a lock in this tree during the deletion. End that grant, as its
+    // znode is deleted too.
+    core_->end_grants_in(path());
     if (answer) {
       for (const auto one : all) gone(one);
     } else if (answer.error().code() == errc::not_empty) {
@@ -164,7 +167,8 @@ class tree_remover final : public detail::multi_step_operation<void> {
     };
   }
 
-  // A client may delete a leaf that it may not read. Some servers still show the metadata of such a znode.
+  // Reads the stat of a znode whose ACL denies listing it. The client may still delete the znode if it has no children,
+  // and some servers reveal the stat despite the ACL.
   void look(place which) {
     read<stat_t>([this, which](auto done) { steps().async_exists(which->path, std::move(done), {}, remaining()); },
                  [this, which](const result<stat_t>& answer) {

@@ -54,13 +54,15 @@ class path_maker final : public multi_step_operation<void> {
     if (outstanding() == 0) conclude();
   }
 
-  // The result for the path itself decides, and the errors of its ancestors count only if that result is no_node. The reason is
-  // that Apache checks the ACL first, so the create of an existing ancestor may fail with no_auth instead of node_exists.
+  // Decides the result after all creates have replied. The errors of ancestors count only if the create of the full
+  // path has failed with no_node. Otherwise they mean nothing: Apache checks the ACL first, so the create of an
+  // existing ancestor may fail with no_auth instead of node_exists.
   void conclude() {
     if (!problems_.back()) return succeed({});
     if (lost_) return look();
     for (auto one = problems_.rbegin(); one != problems_.rend(); ++one) {
-      if (!*one) return look();  // This ancestor was created too late, or removed again.
+      // Start again: this ancestor was created after its child's create, or was deleted since.
+      if (!*one) return look();
       if ((*one)->code() != errc::no_node) return fail(**one);
     }
     fail(error(errc::no_node, name(), path(), "the chroot does not exist"));
@@ -96,7 +98,8 @@ class create_maker final : public multi_step_operation<created> {
     std::make_shared<path_maker>(steps(), std::move(parent), parents_, remaining())
         ->run(write_step<void>([this](const result<void>& made) {
           if (!made) return fail(made.error());
-          begin();  // If a container has been deleted again, this repeats the steps.
+          // Retry the create. If the server has deleted an empty container parent meanwhile, the parents are created again.
+          begin();
         }));
   }
 

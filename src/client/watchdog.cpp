@@ -102,7 +102,7 @@ void watchdog::feed() const noexcept {
 
 void watchdog::fail() const noexcept {
   if (!state_ || state_->origin.inherited()) return;
-  // begin_term() relies on `candidate` expiring before the deadlines of the terms.
+  // Expire `candidate` first. A concurrent begin_term() then either sees that, or adds its term in time for move_terms_to().
   state_->candidate->move_to(detail::grant_limit::passed);
   state_->move_terms_to(detail::grant_limit::passed);
 }

@@ -22,7 +22,8 @@ struct seen {
   bool present = false;
   std::int64_t czxid = 0;
   std::int64_t changed = 0;  ///< mzxid of data, pzxid of children
-  std::size_t content = 0;   ///< A hash, because servers that have lost their data reuse zxids.
+  /// A hash of the data or the children. Zxids alone can repeat after the servers lose their data.
+  std::size_t content = 0;
   bool operator==(const seen&) const = default;
 };
 

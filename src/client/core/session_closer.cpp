@@ -8,7 +8,8 @@
 namespace zkr::detail {
 namespace {
 
-/// Sends one request to close a session. Its timer keeps this object alive until close(), and the transport does so afterwards.
+/// Sends one request to close a session. Until close() is called, the timer's callback keeps this object alive. After
+/// that, the callback that was passed to transport::close() keeps it alive.
 class session_closer final : public transport::sink, public std::enable_shared_from_this<session_closer> {
  public:
   session_closer(std::shared_ptr<client_core> core, const transport::factory& make, const second_close& plan,
@@ -62,7 +63,7 @@ class session_closer final : public transport::sink, public std::enable_shared_f
   const std::vector<auth_entry> auth_;
   const bool may_be_rejected_;  // The request lacks credentials that the server may need.
   unique_function<void(bool)> done_;
-  std::atomic<scheduler::timer> timer_ = 0;  // It may fire before start() has stored it.
+  std::atomic<scheduler::timer> timer_ = 0;  // Atomic, because the timer may fire before start() stores its ID.
   std::atomic<bool> is_closing_ = false;
   bool has_ended_ = false;
   const std::unique_ptr<transport::transport> transport_;

@@ -59,7 +59,8 @@ class shutdown_state {
   void add_waiter(task then) { waiters_.push_back(std::move(then)); }
   [[nodiscard]] std::vector<task> take_waiters() noexcept { return std::exchange(waiters_, {}); }
 
-  /// Returns true if the core must send a write barrier. All recipes that shut down share one barrier, and so one deadline.
+  /// Starts a test of whether the servers still respond, unless a test is running. Returns true if the core must now
+  /// send the test's request, a write barrier. Without a reply by `deadline`, is_silent() becomes true.
   [[nodiscard]] bool expect_reply_by(time_point deadline) noexcept {
     if (silent_at_ != no_deadline) return false;
     silent_at_ = deadline;

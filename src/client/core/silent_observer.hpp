@@ -5,7 +5,7 @@
 
 namespace zkr::detail {
 
-/// For a client whose owner reports the failures itself. It prints only the exceptions of handlers.
+/// An observer that prints only the exceptions of handlers. It suits a client whose owner reports all other failures itself.
 class silent_observer final : public observer {
  public:
   void on_callback_exception(std::string_view what) override { stderr_observer().on_callback_exception(what); }

@@ -45,7 +45,7 @@ inline void send(client_core& core, const std::shared_ptr<call>& one, std::optio
   core.submit(one, wait);
 }
 
-/// The blocking form of an operation: `start` gets a handler that may be called on any thread.
+/// Runs an operation, and blocks until it completes. `start` begins the operation, and may call its handler on any thread.
 template <typename T, typename Start>
 result<T> blocking(const operations& self, std::string_view what, Start start) {
   return recipes::block_on<T>(self, what, [&](handler<T> done) {
@@ -57,8 +57,8 @@ result<T> blocking(const operations& self, std::string_view what, Start start) {
   });
 }
 
-/// The asynchronous form: `start` gets the caller's handler, which runs on the strand of `self`. A moved-from handle
-/// has no strand, so its handler runs at once.
+/// Starts an operation without blocking. `start` receives the caller's handler, which runs on the strand of `self`. If
+/// `self` has been moved from, there is no strand, so the handler is called at once with `closed`.
 template <typename T, typename Start>
 void handled(const operations& self, std::string_view what, handler<T> done, Start start) {
   const auto core = recipe_access::core(self);  // a copy: the handle may be destroyed by its own handler

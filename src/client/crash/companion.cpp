@@ -21,7 +21,8 @@ error companion_error(errc code, const std::string& what) {
   return error(code, "connect", {}, "close_on_crash: " + what);
 }
 
-/// Distinguishes a lack of resources from a system on which the companion can never run.
+/// Returns `io_error` if the errno `number` means a lack of resources. Any other errno gives `unsupported`, because the
+/// companion can never run on this system.
 error companion_failure(const std::string& what, int number) {
   const bool is_shortage = number == EMFILE || number == ENFILE || number == ENOMEM || number == EAGAIN;
   return companion_error(is_shortage ? errc::io_error : errc::unsupported,
@@ -77,7 +78,8 @@ result<std::shared_ptr<companion>> companion::start(const client_options& option
   if (::getpid() == 1) return std::shared_ptr<companion>();
   const auto program = find_companion();
   if (!program) return program.error();
-  // This process opens its own pidfd for the companion, so the pidfd cannot refer to a later process with the same PID.
+  // The companion watches this process through a pidfd. If the companion opened the pidfd itself, this process could
+  // have died by then, and another process could have its PID.
   const descriptor self = platform::open_own_pidfd();
   if (!self) return companion_failure("pidfd_open, which requires Linux 5.3, failed", errno);
   std::array ends{-1, -1};

@@ -29,8 +29,8 @@ std::vector<fs::path> companion_directories() {
   std::error_code ignored;
   const auto program = fs::read_symlink("/proc/self/exe", ignored).parent_path();
   if (!program.empty()) directories.push_back(program);
-  // The companion receives credentials. An installed program must therefore not look into the build directory, which
-  // another user may have recreated.
+  // Search the build directory only if the program itself runs from the build tree. Where a program is installed, another
+  // user could create that directory and put a fake companion there, which would receive the client's credentials.
   if ((program / "").string().starts_with(ZKRECIPES_BUILD_ROOT "/"))
     directories.emplace_back(ZKRECIPES_BUILD_DIRECTORY);
   if (const auto library = shared_library_directory(); !library.empty()) {

@@ -42,8 +42,9 @@ ZKRECIPES_NOT_INSTRUMENTED int run_grandchild(void* argument) {
   return 127;
 }
 
-/// Starts a grandchild, which runs the program. The caller's own child has no exit signal, and execve() would reset that to
-/// SIGCHLD, so this child must not call execve() itself.
+/// Runs in the caller's child, and starts a grandchild, which runs the program. The child was cloned without an exit
+/// signal, so that the application gets no SIGCHLD. The child must not run the program itself, because execve() would
+/// reset its exit signal to SIGCHLD.
 ZKRECIPES_NOT_INSTRUMENTED int run_intermediate(void* argument) {
   auto* const request = static_cast<spawn_request*>(argument);
   if (platform::clone_process(run_grandchild, request->grandchild_stack, CLONE_VM | CLONE_VFORK | SIGCHLD, request) <

@@ -18,8 +18,8 @@ struct companion_instructions {
   session_ticket::password password = {};
 };
 
-/// The companion's only packet, which it sends when it has started. It consists of this text and a list of features. A
-/// release that changes the packets must change the number.
+/// The start of the only packet that the companion sends, which reports that it is ready. A list of features follows
+/// this text. A release that changes the format of any packet must change the number in this text.
 inline constexpr std::string_view companion_greeting = "zkr-companion 1";
 inline constexpr std::string_view companion_has_tls = " tls";
 inline constexpr std::string_view companion_has_kerberos = " kerberos";

@@ -7,7 +7,9 @@
 namespace zkr::detail {
 namespace {
 
-constexpr std::size_t most_pieces = 16;  // Further tasks go to the scheduler, so that the caller is not delayed.
+// A scope runs at most this many deferred tasks itself. It posts the rest to the scheduler, so that its thread is not
+// delayed.
+constexpr std::size_t most_pieces = 16;
 
 }  // namespace
 
@@ -21,7 +23,8 @@ deferred_work::deferred_work() noexcept : outer_(of_this_thread() == nullptr) {
 }
 
 deferred_work::~deferred_work() {
-  if (!outer_ || of_this_thread() != this) return;  // The second test skips the parent's work in a forked child.
+  // Only the outermost scope runs the work. In a forked child, of_this_thread() is reset, so the parent's work is skipped.
+  if (!outer_ || of_this_thread() != this) return;
   for (std::size_t i = 0; i < all_.size() && i < most_pieces; ++i) std::exchange(all_[i].work, nullptr)();
   of_this_thread() = nullptr;
   for (std::size_t i = most_pieces; i < all_.size(); ++i) all_[i].threads->clock().post(std::move(all_[i].work));

@@ -100,8 +100,9 @@ void dispatcher::post_to_loss_thread(unique_function<void()> task) {
   post_counted(runtime().loss_clock(), &counts::loss_tasks, std::move(task));
 }
 
-// The scheduler and the loss thread may be handling a timer or a reply, which work_count does not count. An empty task is
-// posted to each thread and is counted, so waiting for these tasks also waits for that handling.
+// The scheduler and the loss thread may be in the middle of handling a timer or a reply, which work_count does not
+// count. So this function posts a counted task to each of the two threads. That task runs after the handling, and
+// after_last_task() therefore waits for the handling too.
 void dispatcher::complete_open_soon(std::weak_ptr<void> owner) {
   post_to_loss_thread({});
   post_counted(runtime().clock(), &counts::tasks, [this, work = work_, owner = std::move(owner)] {
@@ -111,8 +112,8 @@ void dispatcher::complete_open_soon(std::weak_ptr<void> owner) {
   });
 }
 
-// The operation's real result may still be queued on a strand, so each completion waits until its strand is idle.
-// Returns false if there was nothing to complete.
+// Ends all pending operations because the client has closed, and returns false if there were none. An operation's real
+// result may still be queued on its strand, so the operation is ended only when that strand is idle.
 bool dispatcher::complete_open(bool including_close) {
   bool has_found = false;
   for (const auto& known : take_open()) {
@@ -171,7 +172,9 @@ bool dispatcher::await_handlers(time_point deadline) {
 }
 
 void dispatcher::retire() noexcept {
-  if (in_internal_work()) return;  // Internal work destroys only clients that the application no longer owns.
+  // The library's internal work must not block. It destroys only clients that the application no longer owns, so it
+  // need not wait.
+  if (in_internal_work()) return;
   const auto fresh_deadline = [this] { return deadline_after(boot_clock::now(), shutdown_wait()); };
   const bool transports_ended = [&] {
     const auto have_ended = [](const counts& now) { return now.transports == 0; };
@@ -183,14 +186,16 @@ void dispatcher::retire() noexcept {
     options_.observer->on_log(log_level::warning,
                               "the client is destroyed, but a thread is still closing a connection");
   const bool handlers_ended = await_handlers(fresh_deadline());
-  std::shared_ptr<zkr::runtime> threads;  // If no other client uses them, they are joined at the end of this function.
+  // If no other client shares the runtime, its threads are joined when this variable is destroyed.
+  std::shared_ptr<zkr::runtime> threads;
   std::unique_lock lock(mutex_);
   retired_ = true;
   if (transports_ended && handlers_ended) threads.swap(threads_);
   const auto all = strands_;
   lock.unlock();
   if (handlers_ended) {
-    // Another thread may just have made a call. The scheduler must finish that call's work while its handler still has an executor.
+    // Another thread may just have started a call. Finish that call's internal work now, because the loop below
+    // detaches the executor on which the call's handler has to run.
     for (const auto& one : {inner_strand_, step_strand_}) (void)one->detach(fresh_deadline());
     (void)await_tasks(fresh_deadline());
   }

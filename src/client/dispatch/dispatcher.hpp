@@ -22,21 +22,23 @@ class dispatcher {
 
   /// Returns the strand of an executor on this client. Null stands for the client's own executor.
   [[nodiscard]] std::shared_ptr<strand> strand_of(executor* where);
-  /// Creates a strand that runs inside strand_of(where). Until remove_nested_strand(), strand_of() maps the result to that strand.
+  /// Creates a strand that runs inside strand_of(where), and returns it as an executor. Until remove_nested_strand() is
+  /// called, passing that executor to strand_of() returns the new strand.
   [[nodiscard]] executor& add_nested_strand(executor* where);
   void remove_nested_strand(executor& nested);
   /// The strand of recipes and subscriptions (deferred_work.hpp). Their calls do not count against `max_in_flight`.
   [[nodiscard]] const std::shared_ptr<strand>& inner_strand() const noexcept { return inner_strand_; }
   [[nodiscard]] executor* inner_executor() const noexcept { return inner_executor_.get(); }
-  /// The strand for the steps of the application's multi-step operations. Like blocking calls, they wait instead of
-  /// failing with `overloaded`.
+  /// The strand on which the steps of the application's multi-step operations run. If `max_in_flight` is reached, a
+  /// request from this strand waits, as a blocking call does, instead of failing with `overloaded`.
   [[nodiscard]] const std::shared_ptr<strand>& step_strand() const noexcept { return step_strand_; }
   [[nodiscard]] executor* step_executor() const noexcept { return step_executor_.get(); }
 
-  /// Adds a completion to the list of open work. Returns false if the client has been destroyed, and so cannot end it later.
+  /// Registers a pending operation, so that closing the client completes it. Returns false if the client is already
+  /// destroyed.
   bool open(const std::shared_ptr<completion>& one, executor* where);
   /// Completes the pending operations of a closed client, after its recipes have reported their own errors.
-  /// @param owner It owns the dispatcher.
+  /// @param owner The object that owns the dispatcher. If it has been destroyed meanwhile, nothing is completed.
   void complete_open_soon(std::weak_ptr<void> owner);
   /// Calls completion::drop_handler() for all open work. Returns false if there was none.
   bool drop_open() noexcept;

@@ -15,8 +15,8 @@ namespace zkr::detail {
 
 /// A one-shot latch. Hold it in a shared_ptr, because open() may still be running when a wait has returned.
 ///
-/// Every blocking call has one. It costs two system calls, one on each side. A condition variable would cost a third,
-/// to reacquire its mutex.
+/// Every blocking call waits on a gate. That costs one system call in the waiting thread, and one in the thread that
+/// opens the gate. A condition variable would cost a third, to reacquire its mutex.
 class gate {
  public:
   void open() noexcept {

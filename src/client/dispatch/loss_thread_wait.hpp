@@ -7,9 +7,10 @@
 
 namespace zkr::detail {
 
-/// Limits how long the loss thread, which fires at_risk() and lost(), waits for a closing client. Some wait is needed, because the
-/// process may exit before the close request has been sent. But the wait delays the signals of other clients, so all such waits
-/// share 200 ms per second. Each wait may use half of the rest, so that a silent server leaves time for the next client.
+/// Limits how long the loss thread, which fires at_risk() and lost(), waits for a closing client. Without any wait, the
+/// process could exit before the close request is sent. But while the thread waits, it cannot fire the tokens of other
+/// clients. All such waits therefore share a budget of 200 ms per second. One wait may use half of the remaining
+/// budget, so that a client whose server is silent leaves time for the next client.
 class loss_thread_wait {
  public:
   loss_thread_wait() noexcept {

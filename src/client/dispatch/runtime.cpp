@@ -52,7 +52,8 @@ class threaded_runtime final : public runtime, public std::enable_shared_from_th
   }
 
  private:
-  /// Blocking calls fail on the runtime's threads, because the client may need them.
+  /// Records the role of the calling thread, and makes blocking calls fail on it. Such a call could wait for this very
+  /// thread.
   template <thread_role Role>
   static void mark() {
     thread_local const detail::no_blocking while_it_lives;

@@ -108,7 +108,7 @@ void strand::when_idle(unique_function<void()> then) {
   then();
 }
 
-// The caller is still running the strand, so any work that the callbacks push is only queued.
+// Calls the callbacks of when_idle(). The strand still counts as running, so any work that a callback pushes is only queued.
 void strand::report_idle(std::unique_lock<std::mutex>& lock) {
   while (waiting_.empty() && !on_idle_.empty()) {
     auto all = std::exchange(on_idle_, {});
@@ -150,8 +150,8 @@ void strand::kick() {
   if (!hand_to_executor()) drain();
 }
 
-// Destroys the queued work without running it. Work that those destructors push is dropped too, because a detached strand
-// would otherwise run it inside the destructors.
+// Destroys the queued tasks without running them. The destructor of a task may push another task, which is dropped too.
+// A detached strand would otherwise run the new task inside that destructor.
 void strand::drop() {
   std::unique_lock lock(mutex_);
   while (serving_ == 0 && !waiting_.empty()) {

@@ -23,7 +23,8 @@ std::shared_ptr<const grant> detail::borrow(const grant& held) {
 void grant_slot::set(const grant& held) {
   auto& own = shown_.get();
   const std::scoped_lock lock(own.mutex);
-  // held() is tested under the mutex, so that a successor cannot store its grant between the test and the assignment.
+  // Test held() under the mutex. Otherwise the next holder could store its grant after the test, and this call would
+  // then overwrite that grant with one that has ended.
   if (held.held() || !held.valid()) own.state = detail::grant_access::state(held);
 }
 

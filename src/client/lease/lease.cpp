@@ -10,8 +10,10 @@ using std::chrono::milliseconds;
 void lease::history::add(const link& one, duration least_step) noexcept {
   if (size_ > 0) {
     const link& last = links_[size_ - 1];
-    if (one.touched <= last.touched) return;              // The new entry proves no more than the last.
-    if (one.touched - last.touched < least_step) return;  // A busy client would push out the older entries.
+    if (one.touched <= last.touched) return;  // The new entry proves no more than the last.
+    // Skip an entry that is close to the last one. A busy client would otherwise evict the older entries, which
+    // renewals need.
+    if (one.touched - last.touched < least_step) return;
   }
   if (size_ == capacity) {
     std::move(links_.begin() + 1, links_.end(), links_.begin());
@@ -69,7 +71,8 @@ void lease::request_acked(time_point submitted, time_point received) noexcept {
 }
 
 void lease::transaction_acked(time_point submitted, time_point received) noexcept {
-  // A reconnect renews the session at the ZooKeeper leader itself. This commit shows that the leader had not been deposed.
+  // The handshake of a reconnect renews the session directly at the ZooKeeper leader. This later commit proves that the
+  // leader was still in office then, so the lease may count from the handshake.
   if (reattach_submitted_ != time_point::min()) {
     extend(reattach_submitted_);
     reattach_submitted_ = time_point::min();
@@ -89,14 +92,16 @@ duration lease::spacing() const noexcept {
   return settings_.timeout / (settings_.tick_is_quarter ? 8 : 4) + milliseconds(20);
 }
 
-// A long session is renewed four times per spacing(), so its lease has to last for only one spacing and two intervals. That
-// leaves as much of the lease as the shorter spacing of the option `tick_time` does.
+// With a long session timeout, the client renews four times per spacing(). Between renewals, it then uses up only one
+// spacing and two intervals of the lease, instead of two spacings. That saves as much lease time as setting the option
+// `tick_time`, which halves the spacing.
 duration lease::interval() const noexcept {
   return settings_.timeout >= long_timeout && !settings_.tick_is_quarter ? spacing() / 4 : spacing();
 }
 
-// Each renewal counts from the submission of the previous one, so two spacings of the lease are used up. A further 1/32 of
-// the timeout is subtracted, because the history may have kept only a request that is that much older.
+// A renewal extends the lease from the submission of the previous renewal, which is one spacing old by then. Another
+// spacing passes until the next renewal, so two spacings are used up. A further 1/32 of the timeout is subtracted,
+// because `requests_` keeps only one request in each such period.
 duration lease::reserve() const noexcept {
   return std::max(duration::zero(), settings_.timeout - settings_.margin - 2 * spacing() - settings_.timeout / 32);
 }
@@ -123,8 +128,8 @@ time_point lease::renewable_at(time_point now) const noexcept {
   return no_deadline;
 }
 
-// Each recorded request can extend the lease one spacing() after its reply. That helps only if more than `least` of the
-// lease is left at that time.
+// Simulates the coming renewals. Each acknowledged request can extend the lease one spacing() after its reply. Such an
+// extension counts only if more than `least` of the lease is still left at that time.
 bool lease::can_keep(time_point now, duration least) const noexcept {
   if (valid_until_ <= now + least) return false;
   auto until = std::max(valid_until_, reattach_submitted_ + settings_.timeout - settings_.margin);

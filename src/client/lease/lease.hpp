@@ -33,8 +33,8 @@ class lease {
     bool tick_is_quarter = false;  ///< Whether the option `tick_time` is at most T/4, which halves spacing().
   };
 
-  /// From this session timeout on, the client renews four times per spacing(). That costs little more than renewals at the
-  /// default timeout do.
+  /// With a session timeout of at least this length, the client renews four times per spacing() instead of once. It
+  /// then sends only slightly more renewals per second than a client with the default timeout.
   static constexpr duration long_timeout = std::chrono::seconds(30);
 
   /// Starts the lease of a new session. The leader has committed its creation, so the handshake alone is a proof.
@@ -53,8 +53,8 @@ class lease {
   [[nodiscard]] time_point valid_until() const noexcept { return valid_until_; }
   [[nodiscard]] duration timeout() const noexcept { return settings_.timeout; }
   [[nodiscard]] duration margin() const noexcept { return settings_.margin; }
-  /// Returns the least time from the reply to a request until a transaction can begin to prove that the ZooKeeper leader
-  /// has heard of that request. It is about a quarter of the session timeout, and is called S above.
+  /// Returns how long after the reply to a request the client must wait before it sends the first transaction of a renewal.
+  /// By then, the follower has reported the request to the ZooKeeper leader. It is about T/4, and is called S above.
   [[nodiscard]] duration spacing() const noexcept;
   /// The time from the reply to one renewal until the next. Safety does not depend on it.
   [[nodiscard]] duration interval() const noexcept;
@@ -67,8 +67,8 @@ class lease {
   /// Returns the earliest time from `now` on at which transactions can extend the lease. Returns no_deadline if no
   /// acknowledged request is recent enough to base a renewal on.
   [[nodiscard]] time_point renewable_at(time_point now) const noexcept;
-  /// Whether renewals can keep more than `least` of the lease left for the next spacing(). After that, a request that is
-  /// sent at `now` can be the basis of a renewal.
+  /// Whether the requests that are already acknowledged allow renewals that keep more than `least` of the lease left for the
+  /// next spacing(). Later times need no test, because renewals can then count from a request that is sent at `now`.
   [[nodiscard]] bool can_keep(time_point now, duration least) const noexcept;
 
  private:

@@ -9,7 +9,7 @@
 namespace zkr::detail {
 namespace {
 
-/// A session timeout of at least this default is accepted without probing the servers. It covers two ticks of up to 10 s.
+/// A session timeout of at least this length, which is the default, needs no probe. It is safe for any tickTime up to 10 s.
 constexpr duration unprobed_timeout = std::chrono::seconds(20);
 /// Limits the probes per connection while no grant waits for them, because a server may never reply to `conf`.
 constexpr int max_optional_probes = 3;

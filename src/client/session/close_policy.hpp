@@ -6,7 +6,8 @@
 // them. docs/design/sessions.md has the reasons.
 namespace zkr::detail {
 
-/// How long a client may keep sending the ID of a session that it cannot use. Each such handshake renews the session.
+/// How long a client may keep trying to connect to a session that it wants to close or resume. The time is limited,
+/// because each handshake with the session's ID keeps the session from expiring.
 [[nodiscard]] constexpr duration period_of_attempts(duration session_timeout) noexcept { return session_timeout / 2; }
 
 /// Whether the next request to close a session is sent without credentials. Few servers need credentials for a close, and

@@ -11,8 +11,9 @@ namespace zkr::detail {
 struct session_identity {
   std::int64_t id = 0;
   transport::session_password password{};
-  /// The shortest timeout that the session has had, or duration::max() if that is unknown. A handshake can make the
-  /// timeout longer, but a new ZooKeeper leader or a restarted server returns to the one of the session's creation.
+  /// The shortest timeout that the session has had, or duration::max() if that is unknown. A longer timeout from a
+  /// later handshake is not reliable, because a new ZooKeeper leader or a restarted server reverts to the session's
+  /// original timeout.
   duration timeout = duration::max();
 };
 
@@ -52,8 +53,8 @@ class earlier_session {
   }
 
  private:
-  /// The client gives up after this many periods of attempts. Together they last as long as a session that no handshake
-  /// renews, which is its timeout plus a tick.
+  /// The client gives up after this many periods of attempts. Their total length is at least the session timeout plus
+  /// one tick, which is the time in which the session would have expired by itself.
   static constexpr unsigned most_periods = 3;
   static constexpr unsigned most_close_requests = 20;
 

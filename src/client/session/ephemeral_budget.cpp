@@ -79,8 +79,8 @@ bool ephemeral_budget::remove(std::string_view path) {
 
 bool ephemeral_budget::begin_recount(std::size_t bytes, time_point submitted, time_point now) {
   if (bytes > limit_ || submitted <= state_.recounted_at) return false;
-  // Reset the rate limit on recounts if the last recount has freed much space, because it took many creates to fill that
-  // space again.
+  // The rate limit starts afresh after a pause, or if the last recount freed more than an eighth of the budget. It took
+  // many creates to fill that space again, so another recount adds little load in comparison.
   if (state_.rested_at < now || state_.freed > limit_ / 8) state_.rested_at = now;
   if (state_.rested_at > now + (recount_burst - 1) * recount_interval) return false;
   state_.rested_at += recount_interval;
@@ -88,7 +88,8 @@ bool ephemeral_budget::begin_recount(std::size_t bytes, time_point submitted, ti
   state_.freed = 0;
   using kind = query::kind;
   state_.to_ask.push_back(
-      {kind::write_barrier, "/"});  // so that the reads show others' deletes, and our delayed creates
+      // The write barrier makes the following reads show deletions by other clients, and this client's own delayed creates.
+      {kind::write_barrier, "/"});
   if (std::exchange(state_.inherited, false)) state_.to_ask.push_back({kind::ephemerals, "/"});
   std::set<std::string_view> parents;
   for (const auto& entry : state_.unnamed) parents.insert(parent_of_prefix(entry.first));
@@ -122,8 +123,8 @@ void ephemeral_budget::take_answer(const query& asked, const answer& found) {
   }
 }
 
-// Finds the children of `parent` that match the prefixes of sequential creates whose replies were lost. It counts these
-// children instead of the creates, and queues a read of each child's owner.
+// A sequential create whose reply was lost is counted only by its prefix. This function finds the children of `parent` that
+// match such a prefix, and counts their paths instead. It also queues a read of each, to check that this session owns it.
 void ephemeral_budget::name_children(const std::string& parent, const std::vector<std::string>& names) {
   for (const std::string_view name : names) {
     auto path = path_of_child(parent, name);

@@ -46,8 +46,8 @@ class ephemeral_budget {
   void add(std::string_view path);
   /// Counts a sequential create whose reply was lost, so that the znode's name is unknown.
   void add_unnamed(std::string_view prefix);
-  /// Records that the session owns the znode. If the path matches a lost sequential create, returns that create's
-  /// prefix.
+  /// If `path` can be the result of a sequential create whose reply was lost, counts the path instead of that create,
+  /// and returns the create's prefix. Otherwise, or if the path is counted already, it does nothing.
   std::optional<std::string_view> name(std::string_view path);
   /// Stops counting the creates with this prefix whose replies were lost. Returns false if there were none.
   bool remove_unnamed(std::string_view prefix);
@@ -87,7 +87,8 @@ class ephemeral_budget {
     std::size_t asked = 0;
     std::size_t freed = 0;  ///< The bytes that the latest recount has freed.
     time_point recounted_at = time_point::min();
-    /// The state of the rate limit on recounts. Each recount moves this time forward; see begin_recount().
+    /// Limits the rate of recounts. Each recount adds one interval to this time, and no recount starts while it is too
+    /// far ahead.
     time_point rested_at = time_point::min();
   };
 

@@ -36,8 +36,9 @@ std::size_t ephemeral_cost(const wire::request& request, const ephemeral_budget&
   return sum;
 }
 
-// Returns the limit on the total size of the session's ephemeral paths. A lowered max_request_bytes implies a lower
-// jute.maxbuffer, so the limit stays below it, by the same margin as between the defaults of the two options.
+// Returns the limit on the total size of the session's ephemeral paths. The server logs these paths in one transaction,
+// which must fit into its jute.maxbuffer. A lowered max_request_bytes suggests a lowered jute.maxbuffer. The limit then
+// stays below max_request_bytes, by the difference between the defaults of max_request_bytes and max_ephemeral_bytes.
 std::size_t ephemeral_limit(const client_options& options) noexcept {
   const client_options defaults;
   if (options.max_request_bytes >= defaults.max_request_bytes) return options.max_ephemeral_bytes;
@@ -146,8 +147,9 @@ void ephemeral_ledger::count_create(const wire::create_request& create, bool is_
   creates_in_doubt_ = creates_in_doubt_ || made == nullptr;
   expects_late_copy_ = expects_late_copy_ || (made == nullptr && is_of_recipe);
   const bool sequential = is_ephemeral_sequential(create);
-  // A prefix that contains a recipe's UUID identifies one znode, so a retry replaces the lost create in the count. Any
-  // other prefix may have several znodes in use, until its recipe calls disown().
+  // A recipe uses only one znode per prefix if the prefix contains its UUID. A retry with such a prefix therefore
+  // replaces the create whose reply was lost, and is not counted in addition. With any other prefix, every create stays
+  // counted until its recipe calls disown().
   const bool is_unique = sequential && is_of_recipe && recipe_znodes_.is_marked(create.path);
   if (is_unique) budget_.remove_unnamed(create.path);
   if (sequential && made == nullptr) {
@@ -158,8 +160,8 @@ void ephemeral_ledger::count_create(const wire::create_request& create, bool is_
   if (!is_of_recipe) {
     recipe_znodes_.disown(path);
   } else if (made != nullptr || !budget_.may_own(path)) {
-    // This is skipped for a lost create at a path that the session may own already. That create may have failed, and the
-    // existing znode may be in use.
+    // created() makes any older znode at this path count as a leftover, which gets deleted. So it is not called if the reply
+    // was lost and the session may own the path already: the create may have failed, and the older znode may be in use.
     recipe_znodes_.created(path, last_zxid);
   }
   budget_.add(path);
@@ -186,12 +188,14 @@ void ephemeral_ledger::adopt(std::string_view path) {
 
 void ephemeral_ledger::count_deletion(const call& by, std::string_view path, errc code) {
   if (code != errc::ok && code != errc::no_node) return;
-  // After a sequential create has lost its reply, a recipe may delete the znode without having called adopt().
+  // If a sequential create has lost its reply, the budget knows only its prefix. A recipe may delete that znode without
+  // calling adopt(), so first match the path to the prefix.
   if (code == errc::ok && by.internal) (void)budget_.name(path);
   if (budget_.remove(path)) recipe_znodes_.deleted(path);
 }
 
-// A read is how a recipe learns the outcome of a write whose reply was lost, or that another client has deleted its znode.
+// Updates the ledger from a recipe's read, which can show that a write whose reply was lost has been applied, or that
+// another client has deleted one of the session's znodes.
 void ephemeral_ledger::count_read(const call& one, const call_reply& reply) {
   const auto code = reply.code;
   if (!one.internal || creates_in_doubt_ || (code != errc::ok && code != errc::no_node)) return;

@@ -13,10 +13,11 @@ namespace zkr::detail {
 
 /// The part of the core that tracks which ephemeral znodes the session owns, by observing the requests and replies.
 ///
-/// It keeps their paths within `max_ephemeral_bytes`. Apache ZooKeeper 3.6 and later log the end of a session as one transaction
-/// with all of these paths, and cannot read that transaction if it is too large (ZOOKEEPER-4306). The ledger also runs the
-/// stray_search: after a reconnect, and once per session timeout after a recipe's create has lost its reply.
-/// An internal call creates the znodes of a recipe, apart from those that call::of_application counts.
+/// The ledger keeps the total size of their paths within `max_ephemeral_bytes`. Apache ZooKeeper 3.6 and later log the end of
+/// a session as one transaction with all of these paths, and cannot read that transaction if it is too large
+/// (ZOOKEEPER-4306). The ledger also has stray_search delete the znodes that recipes no longer use. That search runs after a
+/// reconnect, and once per session timeout after a recipe's create has lost its reply. A znode counts as a recipe's if an
+/// internal call has created it, unless the create is among the first call::of_application operations of a transaction.
 class ephemeral_ledger {
  public:
   enum class admission : std::uint8_t { send, wait };
@@ -58,8 +59,9 @@ class ephemeral_ledger {
 
   struct lost_creates {
     std::int64_t count = 0;
-    /// The path of a uniquely named znode that the same transaction creates, if any. An earlier, delayed create may also
-    /// have made the target znode, so only a read of this marker shows that this create was applied.
+    /// The path of a uniquely named znode that the same transaction creates, if any. Finding the target znode does not
+    /// prove that this transaction was applied, because an earlier, delayed create may have made it. Finding this
+    /// marker znode does.
     std::string marker;
   };
 
@@ -81,8 +83,8 @@ class ephemeral_ledger {
   stray_search strays_{budget_, recipe_znodes_};
   bool creates_in_doubt_ = false;   ///< An ephemeral create has lost its reply since the last commit.
   bool expects_late_copy_ = false;  ///< A recipe's create has lost its reply in this session.
-  /// For each path, the creates whose replies were lost and whose znode a recipe would still use. Such a create may yet be
-  /// applied, so a read that does not find the znode proves nothing.
+  /// For each path, the creates whose replies were lost, and whose znode a recipe would still use. The servers may yet
+  /// apply such a create, so the path stays counted even if a read does not find the znode.
   std::map<std::string, lost_creates, std::less<>> unresolved_;
 };
 

@@ -69,7 +69,8 @@ followed_servers choose_followed_servers(std::string_view current, std::string_v
     candidates.insert(candidates.end(), addresses.begin(), addresses.end());
   }
   const auto is_usable = [](const listed_server& one) { return one.problem.empty(); };
-  // If the ensemble lists the same addresses, the user's names stay: Kerberos depends on them.
+  // Change the list only if the set of addresses differs. Otherwise keep the user's host names, from which Kerberos
+  // derives the servers' principals.
   const bool adds = !std::all_of(candidates.begin(), candidates.end(),
                                  [&](const auto& one) { return shares_an_address({one}, known); });
   const bool removes =

@@ -56,7 +56,8 @@ result<host_list> read_hosts(const client_options& options) {
   if (text.substr(slash - 1).starts_with("://")) {
     return refused("must not be a URI; write h1:2181,h2:2181/app, or pass a zk:// URI to client_options::from_uri");
   }
-  // Options would otherwise become a part of the chroot, which messages quote and which the client may create.
+  // Reject URI options. They would become part of the chroot, so any credentials in them could appear in messages, or
+  // in the name of a znode that the client creates.
   if (text.find('?') != std::string_view::npos) {
     return refused("must not contain '?'; if options follow it, zk:// is missing, as in zk://h1:2181/app?NAME=VALUE");
   }
@@ -67,7 +68,8 @@ result<host_list> read_hosts(const client_options& options) {
   const auto all = entries_of(text);
   const bool agree =
       std::all_of(all.begin(), all.end(), [&](const auto& one) { return one.chroot == all.front().chroot; });
-  list.chroot = agree ? all.front().chroot : text.substr(slash);  // the first slash ends the list
+  // Unless all servers have the same chroot, everything from the first slash on is the chroot.
+  list.chroot = agree ? all.front().chroot : text.substr(slash);
   for (const auto& one : agree ? all : entries_of(text.substr(0, slash))) {
     if (!list.servers.empty()) list.servers += ',';
     list.servers += one.server;

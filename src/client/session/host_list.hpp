@@ -13,9 +13,9 @@ struct host_list {
   std::string chroot;   ///< "/app", or empty.
 };
 
-/// Splits `hosts`. It tolerates unambiguous deviations: surrounding spaces, a trailing comma, and the same chroot after
-/// every server. It rejects a string in which servers would silently become part of the chroot, because two hosts with
-/// such strings would not share a chroot.
+/// Splits `hosts` into the servers and the chroot. It tolerates surrounding spaces, a trailing comma, and the same
+/// chroot after every server. It rejects a string such as "h1:2181/app,h2:2181", in which a server would silently
+/// become part of the chroot. Clients that list their servers in different orders would then work in different chroots.
 ///
 /// @par Errors  invalid_argument, whose message shows the correct form. Host names and ports are not checked.
 [[nodiscard]] result<host_list> read_hosts(const client_options& options);

@@ -13,8 +13,9 @@ namespace zkr::detail {
 
 /// Remembers which ephemeral znodes the recipes of a client have had in the current session, in bounded memory.
 ///
-/// Most of their names contain a UUID. A part of these UUIDs is the same for the whole client, so such a name needs no record
-/// to be recognized. All other paths are remembered one by one. The class does no I/O and is not synchronized.
+/// Most of these znodes have a UUID in their name. mark() gives all UUIDs of one client some common digits, so these
+/// znodes can be recognized without a record. All other paths are remembered one by one. The class does no I/O and is
+/// not synchronized.
 class recipe_znodes {
  public:
   /// The most paths and directories that are remembered. At this limit, the older half is forgotten.
@@ -27,10 +28,11 @@ class recipe_znodes {
   void created(std::string_view path, std::int64_t zxid);
   /// Records that a sequential create has lost its reply. The servers may still apply it at any time in the session.
   void sequential_create_lost(std::string_view prefix);
-  /// Records that a read has shown a znode of this session. If the replies to a deletion and to the next create were both
-  /// lost, only the znode's czxid shows that they were applied.
+  /// Records that a read has shown a znode of this session. A higher czxid than before means that the znode was deleted
+  /// and recreated. If the replies to both of these writes were lost, that is the only evidence of them.
   void seen(std::string_view path, std::int64_t czxid);
-  /// The application has created the znode itself.
+  /// Forgets the path, because the application has created a znode there itself. That znode must not be deleted as a
+  /// leftover.
   void disown(std::string_view path);
   /// An ephemeral znode of the session is gone.
   void deleted(std::string_view path);
@@ -39,7 +41,8 @@ class recipe_znodes {
   /// Whether the znode's name contains a UUID from mark().
   [[nodiscard]] bool is_marked(std::string_view path) const noexcept;
   [[nodiscard]] bool is_of_a_recipe(std::string_view path) const;
-  /// Whether a recipe's znode at this path may be a leftover: one that was deleted before, or that a delayed create has made.
+  /// Whether a znode at this path may be a recipe's leftover. A leftover appears if the servers return to a state
+  /// before the znode's deletion, or apply a delayed create.
   [[nodiscard]] bool may_return(std::string_view path) const;
   /// Whether a znode is older than the latest one that a recipe has created at its path.
   [[nodiscard]] bool is_superseded(std::string_view path, std::int64_t czxid) const;

@@ -50,14 +50,15 @@ void session_machine::connected(const transport::session_event& event) noexcept 
 void session_machine::disconnected(time_point at) noexcept {
   if (info_.state != session_state::connected) return;
   info_.state = session_state::suspended;
-  // The loss timeout counts from the last sign of life. The transport hides the replies to its pings, which it sends every
-  // third of the session timeout. For an idle session, the last sign is therefore the disconnection, minus the third by
-  // which the transport may have noticed it late.
+  // The loss timeout counts from the last time that the server was heard. The transport does not report the replies to
+  // its pings, which it sends every third of the session timeout. So unless a later reply is known, assume that the
+  // server was last heard one ping interval before the disconnection.
   const auto whole = rules_.loss_timeout.value_or(info_.timeout * 4 / 3);
   const auto last_sign = std::max(last_reply_, at - info_.timeout / 3);
   lost_at_ = deadline_after(last_sign, whole);
-  // Detect a connection on which only the handshake was answered. Each handshake renews the session, so such connections would keep
-  // a useless session alive forever. A connection that has lasted for the whole timeout has had replies to its pings.
+  // Detect a connection on which the server answered the handshake, but no request. Each reconnect restarts the loss timeout,
+  // so a series of such connections would keep a useless session forever. After two in a row, the timeout no longer restarts.
+  // A connection that has lasted a whole session timeout does not count, because the server must have answered its pings.
   const bool was_mute =
       has_asked_ && !was_answered_ && at < connected_at_ + info_.timeout && first_lost_at_ != no_deadline;
   mute_connections_ = was_mute ? mute_connections_ + 1 : 0;

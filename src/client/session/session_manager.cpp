@@ -65,8 +65,9 @@ transport::transport_options session_manager::plan_transport() {
   return how;
 }
 
-// Asks for a short session timeout, because the transport derives its reconnect delays from that value. If the handshake
-// arrives but the close request does not, the session then also expires sooner.
+// Returns the options of a transport that resumes the session only to close it. It asks for a short session timeout,
+// which makes the transport reconnect sooner. The session then also expires sooner if the handshake arrives but the
+// close request is lost.
 transport::transport_options session_manager::plan_close() const {
   ZKRECIPES_EXPECT(has_session());
   auto how = transport_for(std::min<duration>(info().timeout, std::chrono::seconds(2)));
@@ -108,8 +109,8 @@ void session_manager::close_transport(session_effects::credentials first, effect
   unused_session_.reset();
 }
 
-// Schedules the next transport. Even a client that does not replace lost sessions needs one to close an earlier session,
-// and another for its own first session.
+// Schedules the next transport, if one is needed. A client that does not replace lost sessions still needs a transport
+// to close an earlier session, or to open its own first session.
 void session_manager::reopen_after(duration pause) {
   if (reopens() || machine_.earlier() || info().state == session_state::connecting) {
     out_.set_timer(core_timer::reopen, out_.now() + pause);
@@ -133,7 +134,8 @@ bool session_manager::close_first(const session_identity& recorded) {
   return true;
 }
 
-// Returns false if the event concerns the session that the client is going to use.
+// Handles a transport's event while an earlier session is still to be closed or resumed. Returns false if the caller
+// must handle the event, because it concerns the session that the client is going to use.
 bool session_manager::take_earlier_session_event(const transport::session_event& event) {
   auto& earlier = machine_.earlier();
   const bool connected = event.what == session_event_kind::connected;
@@ -261,7 +263,8 @@ void session_manager::send_credentials() {
   }
 }
 
-// The barrier needs no permission, because the servers commit a rejected transaction too.
+// Sends a write barrier, so that later reads show every change that a watch event of the previous connection has
+// reported. The barrier needs no permission, because the servers commit a rejected transaction too.
 void session_manager::send_barrier() {
   events_ = event_state::awaits_barrier;
   auto request = [](const call& self) -> wire::request {
@@ -272,7 +275,7 @@ void session_manager::send_barrier() {
     if (is_temporary(barrier.code())) return out_.send_again_later(barrier.shared_from_this());
     if (!is_barrier_committed(barrier.code())) {
       barrier.retry_or_report(out_);
-      return end(barrier.code());  // Reads could go back in time.
+      return end(barrier.code());  // Without the barrier, a read could miss a change that a watch has reported.
     }
     events_ = event_state::covered;
   });

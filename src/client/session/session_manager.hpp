@@ -21,9 +21,9 @@ class session_effects : public effects {
   /// Sends the credentials and closes the transport, which closes its session if it is connected. If `then` is not empty, the
   /// core calls it with its lock held when the transport has ended.
   virtual void close_transport(credentials first, task then) = 0;
-  /// Sends the credentials and reads the chroot, for session_manager::on_chroot_checked().
+  /// Sends the credentials, checks whether the chroot exists, and passes the result to session_manager::on_chroot_checked().
   virtual void check_chroot(credentials first) = 0;
-  /// Creates the chroot in another session, for session_manager::on_chroot_created().
+  /// Creates the chroot in another session, and passes the result to session_manager::on_chroot_created().
   virtual void create_chroot() = 0;
 
   /// @param is_first Whether this client has not used the session before.
@@ -93,7 +93,8 @@ class session_manager {
   }
   /// Whether the transport has a new session that the client does not use until the chroot exists.
   [[nodiscard]] bool awaits_chroot() const noexcept { return unused_session_.has_value(); }
-  /// Whether the server may lack a change that a watch event of an earlier connection has reported. Calls must wait meanwhile.
+  /// Whether calls must wait for the write barrier after a reconnect. Until it completes, the new server may lag behind
+  /// a change that a watch event has already reported.
   [[nodiscard]] bool awaits_barrier() const noexcept { return events_ == event_state::awaits_barrier; }
   /// Whether the transport asks for an earlier session, and not for a new one.
   [[nodiscard]] bool names_earlier_session() noexcept { return machine_.earlier() && !machine_.earlier()->probing(); }
@@ -113,9 +114,10 @@ class session_manager {
   [[nodiscard]] const start_problems& problems() const noexcept { return problems_; }
 
  private:
-  /// Tracks whether the client knows a zxid that includes its latest watch event. A server that lags behind the client's
-  /// zxid rejects the client, but only replies are sure to carry a zxid. So an event is `uncovered` until the next reply.
-  /// If the connection ends before that reply, the next connection begins with a write barrier.
+  /// Keeps reads from showing an older state than a watch event has reported. A server rejects a client that has seen a
+  /// newer zxid, but watch events need not carry a zxid. An event is therefore `uncovered` until the next reply brings
+  /// a zxid. If the connection ends before that reply, the next server may lag behind the event, so the client first
+  /// sends a write barrier.
   enum class event_state : std::uint8_t { covered, uncovered, awaits_barrier };
 
   [[nodiscard]] bool reopens() const noexcept { return options_.on_session_loss == session_loss::reopen; }

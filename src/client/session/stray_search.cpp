@@ -10,8 +10,8 @@ namespace zkr::detail {
 namespace {
 
 constexpr std::size_t stray_questions_in_flight = 64;
-/// If more reads than this are needed, the search lists all ephemeral znodes of the session instead. That costs a
-/// connection on Apache 3.5.
+/// If more reads than this are needed, the search lists all ephemeral znodes of the session instead. Apache 3.5 does
+/// not know that request, and closes the connection.
 constexpr std::size_t few_places = 16;
 
 bool is_passing_failure(errc code) noexcept { return is_temporary(code) || code == errc::bad_version; }
@@ -89,13 +89,14 @@ bool stray_search::take_answer(const ephemeral_query& asked, const ephemeral_ans
 
 void stray_search::consider(std::string path) {
   if (!of_recipes_.may_return(path)) return;
-  // Skip a znode that the session may still use, unless a recipe has recreated that path. The czxid is not known yet, so
-  // the test uses 0, which is superseded if any czxid is.
+  // Skip a znode that the session may still use, unless it could be older than the znode that a recipe last created at
+  // this path. The czxid is not known yet, so assume the oldest, 0. judge() repeats the test with the real czxid.
   if (owned_.may_own(path) && !of_recipes_.is_superseded(path, 0)) return;
   to_ask_.push_back({ephemeral_query::kind::exists, std::move(path)});
 }
 
-// Replies arrive in order, so `owned_` already includes every create that this answer can show.
+// Decides from a read whether the znode is a leftover. Replies arrive in order, so `owned_` already includes any create
+// that was sent before the read, and a new znode cannot be mistaken for a leftover.
 void stray_search::judge(const std::string& path, const ephemeral_answer& found) {
   if (!found.is_ours || !of_recipes_.may_return(path)) return;
   if (owned_.may_own(path) && !of_recipes_.is_superseded(path, found.stat.czxid)) return;

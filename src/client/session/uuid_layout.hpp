@@ -25,12 +25,13 @@ inline constexpr std::size_t length = 36;
 /// (stray_search) recognizes the client's znodes by these digits, so a recipe must not change them.
 inline constexpr field client_mark{8, 11};
 
-/// In a random UUID, the group `f` starts with 8, 9, a or b. A recipe starts it with `e` as a flag. For a contender,
-/// the flag means that it announces itself (lock_patterns.hpp). For the configuration store or a `reserve`, it means
-/// that `number` is set.
+/// The UUID's fourth group. In a random UUID, it starts with 8, 9, a or b, so a recipe can start it with `e` as a flag.
+/// In a contender's name, the flag means that the contender announces itself (lock_patterns.hpp). For the configuration
+/// store and for lock reservations, the flag means that the field `number` holds a value.
 inline constexpr field flags{19, 4};
 
-/// The configuration store writes the generation into the group `n`, in hexadecimal. A `reserve` begins it with its key.
+/// The UUID's last group. The configuration store writes the generation there, in hexadecimal. A lock reservation
+/// starts the group with digits of its key.
 inline constexpr field number{24, 12};
 
 static_assert(client_mark.end() <= flags.at && flags.end() <= number.at && number.end() == length);

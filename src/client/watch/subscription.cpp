@@ -78,7 +78,8 @@ subscription::~subscription() {
 }
 
 void subscription::cancel() noexcept {
-  if (const auto state = state_) state->cancel();  // The source may drop a handler that owns this object.
+  // Copy the pointer, because cancel() may destroy a handler that owns this object.
+  if (const auto state = state_) state->cancel();
 }
 
 bool subscription::active() const noexcept { return state_ && state_->active(); }

@@ -10,7 +10,7 @@
 
 namespace zkr::detail {
 
-/// The part of a subscription that its handle and its source share: whether its handler may still run.
+/// The state that a `subscription` handle shares with the source of its events. It decides whether the handler may still run.
 class subscription_state {
  public:
   virtual ~subscription_state() = default;

@@ -8,8 +8,8 @@
 namespace zkr::detail {
 namespace {
 
-/// The most bytes of paths in one request. It stays far below any usual jute.maxbuffer, because a server that rejects the request
-/// would reject it again on every connection.
+/// The most bytes of paths in one setWatches request. The limit is far below any usual jute.maxbuffer, because a server
+/// would reject an oversized request again after every reconnect.
 constexpr std::size_t most_bytes_at_once = std::size_t{32} << 10U;
 constexpr std::size_t most_polls_at_once = 64;
 constexpr std::size_t most_polls_per_timeout = 100;
@@ -17,7 +17,7 @@ constexpr int silent_timeouts_before_poll = 4;
 
 }  // namespace
 
-// A read sets its watch only if the znode exists, except for `exists` itself.
+// Registers the watch of a read that has been answered. A read of a missing znode sets no watch, unless the read is `exists`.
 errc watch_registry::on_reply(const std::shared_ptr<call>& one, const call_reply& reply) {
   const auto code = reply.code;
   if (!one->watch) return code;
@@ -44,8 +44,9 @@ void watch_registry::on_event(const transport::watch_event& event) {
   if (event.type == wire::event_type::none) return;
   if (!trees_.empty()) notify_trees(event);
   if (event.type == wire::event_type::removed && trees_.contains(event.path)) {
-    // The event may be about a descendant (see root_audit), so recipes and subscriptions only learn that they have to
-    // read the znode again.
+    // This path is the root of a recursive watch, and ClickHouse Keeper names that root even if only a descendant was
+    // deleted. Recipes and subscriptions therefore get a change event instead of `removed`, which makes them read the
+    // znode again.
     for (const auto change : {wire::event_type::data_changed, wire::event_type::children_changed}) {
       for (auto& one : one_shot_.take(change, event.path)) {
         const auto type = one.where.get() == &rereading_ ? change : event.type;
@@ -64,7 +65,7 @@ void watch_registry::fire(waiting_watch one, wire::event_type type, std::string_
   });
 }
 
-// A handler is destroyed where it would have run, because its captures may own the client.
+// Destroys each handler on its own strand, and not here under the core's lock, because its captures may own the client.
 void watch_registry::drop(std::vector<waiting_watch> all) {
   for (auto& one : all) out_.run_on(one.where, [unused = std::move(one.handler)] {});
 }
@@ -165,7 +166,9 @@ void watch_registry::drop_unwanted(const std::string& path) {
                                 : one_shot_.take_unwanted({watch_kind::data, watch_kind::exist}, path);
     drop(std::move(unwanted.watches));
     if (!unwanted.nobody_left || has_tree_watch(path)) continue;
-    if (is_requested(path, false)) {  // That request may fail, or set the other kind of watch.
+    // A pending request is about to watch this path, so the watch cannot be removed now. That request may fail or set
+    // the other kind of watch, so check again later.
+    if (is_requested(path, false)) {
       one_shot_.abandon({path, of_children});
       clean_up_later();
     } else {
@@ -187,8 +190,9 @@ void watch_registry::remove_from_server(const std::string& path, bool of_childre
 
 // ---- polls ----------------------------------------------------------------------------------------------------------
 //
-// If the client may not read a znode when it changes, the server uses the watch up without an event (CVE-2024-23944). The
-// registry therefore reads the stat of a znode whose watches have been silent, and fires those that have missed a change.
+// If the client may not read a znode when it changes, the server removes the watch without sending an event
+// (CVE-2024-23944). The registry therefore polls the stat of each znode whose watches have long been silent, and fires
+// the watches that have missed a change.
 
 void watch_registry::on_poll_timer() {
   if (one_shot_.empty()) return;  // The next watch sets the timer again.
@@ -230,10 +234,11 @@ void watch_registry::fire_missed(const own_call& read) {
   const auto code = read.code();
   std::vector<watch_table::missed> all;
   if (code == errc::ok || code == errc::no_node) all = one_shot_.take_missed(read.path, read.stat(), rereading_);
-  // Since 3.8.4 and 3.9.2, exists needs READ too. Recipes and subscriptions read again, and so report the error.
+  // Since 3.8.4 and 3.9.2, `exists` needs READ permission too. Fire the watches of recipes and subscriptions, so that
+  // they read the znode again and report the error.
   if (code == errc::no_auth) all = one_shot_.take_unreadable(read.path, rereading_);
-  // The server has no watch until the retry. Fire the watches of recipes and subscriptions, so that they read again and do
-  // not consider their data current.
+  // A throttled request has not restored the server's watch, so changes go unnoticed until the retry. Fire the watches
+  // of recipes and subscriptions, so that they read again and do not consider their data current.
   if (code == errc::throttled) all = one_shot_.take_rereading(read.path, rereading_);
   for (auto& one : all) fire(std::move(one.watch), one.type, read.path, out_.now());
 }

@@ -17,7 +17,8 @@ namespace zkr::detail {
 /// events that the server withholds, and removes the watches whose owners are gone. watch_registry_trees.cpp has the recursive ones.
 class watch_registry {
  public:
-  /// Wraps the application's handler of an event that the client has `noticed`, so that the observer learns of its delay.
+  /// Wraps a watch handler so that the observer learns the delay from `noticed`, when the event arrived, until the
+  /// handler runs.
   using handler_timer = unique_function<watch_handler(watch_handler handler, time_point noticed)>;
 
   /// @param rereading The strand of recipes and subscriptions, which read the znode again after any event.

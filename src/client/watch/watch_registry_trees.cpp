@@ -60,7 +60,8 @@ void watch_registry::restore_one_shot(const std::string& path, wire::opcode by) 
   if (!needed || !out_.is_connected()) return;
   auto one = make_stat_call(path, by, [this, of_children](own_call& read) {
     if (read.generation == out_.current_session().generation) fire_missed(read);
-    // The watch that was to be restored may have fired or lost its owner meanwhile.
+    // The one-shot watch may have fired or lost its owner meanwhile. Schedule a cleanup, which then removes it from the
+    // server.
     one_shot_.abandon({read.path, of_children});
     clean_up_later();
     if (read.code() == errc::throttled) out_.send_again_later(read.shared_from_this());
@@ -85,7 +86,8 @@ void watch_registry::on_failed(const call& one) {
   if (trees_.at(one.path).accepted) return leave_unwanted_tree(one.path);
   if (is_requested(one.path, true)) return;
   trees_.erase(one.path);
-  restore_one_shot(one.path, wire::opcode::exists);  // The reads since addWatch have set no data watch.
+  // Reads of this path have relied on the recursive watch, and set no data watch. addWatch has failed, so set that watch now.
+  restore_one_shot(one.path, wire::opcode::exists);
 }
 
 // Drops the listeners whose owners are gone, and removes the watch from the server if none is left.
@@ -111,7 +113,8 @@ void watch_registry::leave_unwanted_tree(const std::string& root) {
   one->whole_tree = true;
   one->urgent = false;
   one->only_connection =
-      out_.current_session().connection;  // On a later connection, it would remove the watches that are set there.
+      // Never resend the removal after a reconnect, because it would remove the watches that the new connection has set.
+      out_.current_session().connection;
   out_.send(std::move(one));
 }
 
@@ -137,9 +140,9 @@ void watch_registry::notify_listeners(const tree_watch& tree, watch_event_type t
   }
 }
 
-// Reads the root's stat, to verify the events that name the root (root_audit). This read overtakes the reads with which the
-// listeners respond to an event, so they learn of a false event before they consider themselves up to date. If such a read
-// is in flight already, it verifies this event too.
+// Reads the root's stat, to check that the events which name the root are really about it (root_audit). The read is
+// sent before any read with which a listener reacts to the event. So a false event is detected before the listeners
+// consider themselves up to date. If a read of the stat is already pending, it checks this event too.
 void watch_registry::audit_root(const std::string& root, tree_watch& tree) {
   if (tree.audit_request) return;
   tree.audit_request =

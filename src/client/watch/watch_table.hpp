@@ -65,7 +65,7 @@ class watch_table {
   [[nodiscard]] std::set<server_watch> take_abandoned();
   /// Returns the watches that add() and take_abandoned() have dropped, so that the caller chooses where they are destroyed.
   [[nodiscard]] std::vector<waiting_watch> take_dropped() noexcept { return std::move(dropped_); }
-  /// Leaves a watch to the next call of take_abandoned().
+  /// Marks a server's watch as possibly unneeded. The next take_abandoned() returns it, unless an owner still needs it.
   void abandon(server_watch which) { abandoned_.insert(std::move(which)); }
   [[nodiscard]] bool has_abandoned() const noexcept { return !abandoned_.empty(); }
   /// Removes and returns the watches that an event fires.
@@ -78,9 +78,9 @@ class watch_table {
     wire::event_type type;
     waiting_watch watch;
   };
-  /// Removes and returns the watches that have missed a change, given the znode's current stat (null if it is gone). A
-  /// watch on `rereading` gets a change event instead of a deletion, because `removed` would let a recipe conclude that
-  /// no write came before it.
+  /// Removes and returns the watches that have missed a change, given the znode's current stat (null if it is gone). If the
+  /// znode is gone, the watches of recipes, whose strand is `rereading`, get a change event instead of `removed`. From
+  /// `removed`, a recipe would conclude that the znode was not written before its deletion, and a poll cannot know that.
   [[nodiscard]] std::vector<missed> take_missed(std::string_view path, const stat_t* now, const strand& rereading);
   /// Takes out the watches that fire when their znode turns out to exist but to be unreadable: those that wait for its
   /// creation, and those whose handlers run on `rereading`.
@@ -95,7 +95,7 @@ class watch_table {
   /// Returns all paths in pieces of at most `most_bytes`, counting `overhead` for each path. A longer path gets its own
   /// piece.
   [[nodiscard]] std::vector<watched_paths> in_pieces(std::size_t most_bytes, std::size_t overhead) const;
-  /// Returns a piece that lists `path` under each kind of watch that it has.
+  /// Returns the kinds of watches that `path` has, as a watched_paths in which only the lists of those kinds contain `path`.
   [[nodiscard]] watched_paths of(const std::string& path) const;
   [[nodiscard]] bool empty() const noexcept { return size_ == 0; }
   [[nodiscard]] std::size_t size() const noexcept { return size_; }

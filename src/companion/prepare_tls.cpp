@@ -8,7 +8,8 @@ namespace zkr::companion {
 
 void prepare_tls([[maybe_unused]] tls_options files) {
 #ifdef ZKRECIPES_COMPANION_HAS_TLS
-  // A bundle of CA certificates would fragment the heap. A directory is not read until a certificate is verified.
+  // Load no CA certificates, because a bundle of them would fragment the heap. Name a CA directory instead, which
+  // OpenSSL does not read until it verifies a certificate.
   files.ca_file.clear();
   files.ca_folder.assign(1, '/');
   std::string ignored;

@@ -4,8 +4,8 @@
 
 namespace zkr::companion {
 
-/// Makes OpenSSL build its tables of algorithms now, because that would take a third of the time of a failover. It does
-/// nothing in a build without TLS.
+/// Makes OpenSSL build its tables of algorithms in advance. Building them after the client's crash would take a third
+/// of the failover time. It does nothing in a build without TLS.
 void prepare_tls(tls_options files);
 
 }  // namespace zkr::companion

@@ -21,8 +21,8 @@ inline constexpr std::array permission_names{permission_name{'c', perms::create}
                                              permission_name{'r', perms::read}, permission_name{'w', perms::write},
                                              permission_name{'a', perms::admin}};
 
-/// Whether a separator is followed by the start of another entry, as in zkCli's sasl:ann:cdrwa,world:anyone:r. An ID may
-/// contain colons and commas in other ways, as x509:CN=ann,OU=ops:r does.
+/// Whether `text` has several ACL entries, as in zkCli's sasl:ann:cdrwa,world:anyone:r. A comma alone does not show
+/// that, because the ID of a single entry may contain commas and colons, as in x509:CN=ann,OU=ops:r.
 [[nodiscard]] inline bool is_acl_list(std::string_view text) {
   constexpr std::string_view separators = ",; \t\r\n";
   constexpr std::array schemes{"auth", "digest", "ip", "sasl", "world", "x509"};

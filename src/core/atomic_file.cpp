@@ -36,7 +36,8 @@ std::string random_name_beside(const std::string& file) {
 std::string proc_name(const descriptor& file) { return "/proc/self/fd/" + std::to_string(file.get()); }
 
 bool copy_permissions(const std::string& from, const struct ::stat& old, int to) {
-  // Only root can give a file away, but its owner can choose any of its own groups.
+  // Try to copy the owner and the group, which only root may do. Otherwise copy just the group, which any member of it
+  // may do.
   const bool same_group =
       ::fchown(to, old.st_uid, old.st_gid) == 0 || ::fchown(to, static_cast<uid_t>(-1), old.st_gid) == 0;
   constexpr const char* acl_attribute = "system.posix_acl_access";
@@ -115,7 +116,7 @@ std::optional<file_failure> atomic_file::commit() {
   return std::nullopt;
 }
 
-// A random name means nothing to the user, so the failure names the target in that case.
+// Describes a failure on the temporary file. If that file has a random name, the message names the target instead.
 file_failure atomic_file::temporary_failure(const char* step) const {
   auto failure = failure_from_errno(target_, step);
   failure.file += options_.suffix;

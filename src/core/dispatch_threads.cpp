@@ -167,7 +167,8 @@ class dispatch_threads::pool : public std::enable_shared_from_this<pool> {
     return false;
   }
 
-  /// A thread's last step. The next thread that exits or starts joins it, which frees its stack.
+  /// Ends a worker, and joins the workers that have exited before it, which frees their stacks. This worker is in turn
+  /// joined by the next worker that exits, or when its slot is reused.
   void leave(worker& self, std::unique_lock<std::mutex>& lock) {
     std::vector<std::thread> left;
     for (auto& one : workers_) {

@@ -30,8 +30,9 @@ descriptor_entry* first_entry = nullptr;  // guarded by held_during_fork
 std::atomic<int> fork_delays = 0;         // grows only while held_during_fork is locked
 std::atomic<unsigned> fork_depth = 0;
 
-// This F_SETSIG value identifies our eventfds. A child may close all its descriptors, reuse their numbers for other files, and fork
-// again, and those files must not be replaced. The kernel never sends the signal, because an eventfd does not support O_ASYNC.
+// The library tags its eventfds with this F_SETSIG value, and the fork handler replaces only tagged descriptors. A
+// child may close all its descriptors, reuse their numbers for other files, and fork again; without the tag, the
+// handler would replace those files. The kernel never sends the signal, because an eventfd does not support O_ASYNC.
 constexpr int wakeup_mark = SIGSTOP;
 
 int open_wakeup() noexcept {
@@ -78,8 +79,8 @@ void after_fork_in_child() noexcept {
   errno = saved;
 }
 
-// Registered at load time. With lazy registration, a fork during the first call would leave the child waiting for
-// that call forever.
+// The handlers are registered at load time. If they were registered on first use, another thread could fork in the
+// middle of that initialization, and the child would wait forever for it to finish.
 [[maybe_unused]] const int fork_handlers = ::pthread_atfork(before_fork, after_fork_in_parent, after_fork_in_child);
 
 }  // namespace

@@ -9,7 +9,7 @@
 namespace zkr::detail {
 
 /// Creates a directory that only its owner and its group can enter, as far as the umask allows. Missing parents get the
-/// usual mode. A directory that exists keeps its mode, so that it keeps its readers.
+/// usual mode. An existing directory keeps its mode, so that no user loses access to it.
 [[nodiscard]] inline std::error_code make_private_directory(std::filesystem::path path) {
   if (!path.has_filename()) path = path.parent_path();
   std::error_code failed;

@@ -10,8 +10,8 @@
 #include <system_error>
 #include <utility>
 
-// The file has two lines: the record, and "inode NUMBER". The second line reveals a copy, whose lock says nothing about the
-// process that wrote the original.
+// The file has two lines: the record, and "inode NUMBER". A different inode number shows that the file is a copy. Its record
+// is then ignored, because getting the lock on a copy does not prove that the process which wrote the original is dead.
 namespace zkr::detail {
 namespace {
 
@@ -81,11 +81,12 @@ void session_file::unlock() noexcept {
   if (origin_.inherited()) return;
   const std::scoped_lock lock(mutex_);
   is_locked_ = false;
-  ::flock(file_.get(), LOCK_UN);  // A child that has just been forked may not have closed its copy yet.
+  // Unlock explicitly, because a child that was just forked may still share the descriptor, and so the lock.
+  ::flock(file_.get(), LOCK_UN);
 }
 
-// Works without the file lock, because taking it again could make the next process fail to get it. At worst, this erases a
-// record that the next process has written a moment ago.
+// Erases the record without taking the file lock again, because a process that is just starting would find the file
+// locked and fail. At worst, this erases a record that such a process has written a moment ago.
 void session_file::erase() noexcept {
   if (origin_.inherited()) return;
   const std::scoped_lock lock(mutex_);

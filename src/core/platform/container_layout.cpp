@@ -1,6 +1,7 @@
 #include "zkrecipes/language_check.hpp"
 
-// The library defines only the functions for the settings with which it is built itself.
+// These functions turn a mismatch of standard library settings into a link error. A program refers to the functions for
+// its own settings (language_check.hpp), but the library defines only those for the settings with which it was built.
 extern "C" {
 #ifdef _GLIBCXX_DEBUG
 bool zkrecipes_must_also_be_built_with_glibcxx_debug() noexcept { return true; }

@@ -29,7 +29,8 @@ inline constexpr long pidfd_send_signal_call = SYS_pidfd_send_signal;
 inline constexpr long pidfd_open_call = SYS_pidfd_open;
 inline constexpr long close_range_call = SYS_close_range;
 #else
-// A program that is built with old headers may run on a new kernel. Only Alpha, IA-64 and MIPS have other numbers.
+// Old headers lack these system call numbers, but the program may run on a newer kernel. The numbers are the same on
+// all architectures except Alpha, IA-64 and MIPS.
 inline constexpr long pidfd_send_signal_call = 424;
 inline constexpr long pidfd_open_call = 434;
 inline constexpr long close_range_call = 436;

@@ -32,8 +32,9 @@ error installation_error(const std::string& where, std::string what) {
   return error(errc::io_error, "ensemble", where, std::move(what));
 }
 
-/// Returns the jars in a directory. The server's own jar comes last, because Java searches the jars
-/// that its manifest names directly after it, and those of a Debian build are the system's.
+/// Returns the jars in a directory, with the server's own jar last. Java searches the jars named in a jar's manifest right
+/// after that jar. The manifest of a Debian build names the system's jars, which would otherwise override the jars in this
+/// directory.
 std::vector<std::string> jars_in(const fs::path& directory) {
   std::vector<std::string> jars;
   std::error_code none;
@@ -95,7 +96,8 @@ result<apache_installation> apache_installation::find(std::string where) {
     return apache_installation(directory.string(), fmt::format("{}/conf:{}", directory.string(), fmt::join(jars, ":")));
   }
   std::vector<std::string> entries;
-  std::vector<std::string> expanded;  // Java would expand a wildcard in any order
+  // The entries with each wildcard expanded, because Java would list the matching jars in an arbitrary order.
+  std::vector<std::string> expanded;
   bool any_exists = false;
   std::istringstream list(where);
   for (std::string entry; std::getline(list, entry, ':');) {
@@ -133,7 +135,7 @@ result<pid_t> apache_installation::start(const std::string& main_class, const fs
                                          const std::string& space) const {
   const detail::descriptor output(::open(log.c_str(), O_CREAT | O_WRONLY | O_APPEND | O_CLOEXEC, 0600));
   if (!output) return installation_error(log.string(), std::strerror(errno));
-  // Apache keeps several copies of its last 500 transactions in memory, and each can have 1 MB.
+  // The heap must be large: Apache keeps several copies of its last 500 transactions in memory, each of up to 1 MB.
   std::vector<std::string> words{"java", "-Xmx2g", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"};
   words.insert(words.end(), flags.begin(), flags.end());
   if (!space.empty()) words.insert(words.begin(), {"ip", "netns", "exec", space});

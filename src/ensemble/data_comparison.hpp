@@ -9,7 +9,7 @@
 // Servers that have applied the same transactions must have the same data. These functions find the servers that do not.
 namespace zkr::testing {
 
-/// Numbers that summarize a server's data, such as digests, by the zxid after which the server had that data.
+/// The fingerprints of one server's data, such as digests. `by_zxid` maps a zxid to the fingerprint after that transaction.
 struct data_summary {
   std::string server;
   std::map<std::int64_t, std::int64_t> by_zxid;
@@ -29,8 +29,8 @@ struct data_comparison {
 /// Parses the reply to the four-letter command hash. It has a line "ZXID: DIGEST" for every 128th transaction.
 [[nodiscard]] std::map<std::int64_t, std::int64_t> read_digests(std::string_view hash);
 
-/// Compares the servers at the latest of the zxids that most of them have summarized. Earlier differences are ignored,
-/// because a server that has copied the leader's data since then is correct again.
+/// Compares the servers' summaries at one zxid: the zxid that appears in the most summaries, or the latest such zxid in a
+/// tie. Differences at earlier zxids are ignored, because a server may have copied the leader's data since then.
 ///
 /// @param ensemble_size The number of servers in the ensemble, including those that have no summary.
 [[nodiscard]] data_comparison compare_data(const std::vector<data_summary>& servers, std::size_t ensemble_size);

@@ -267,7 +267,7 @@ result<void> ensemble_member::set_initialize_file(bool exists) const {
 }
 
 result<void> ensemble_member::prepare_directories() const {
-  // Apache ZooKeeper would create directories that every user can read.
+  // Creates the data directories with private permissions, because Apache ZooKeeper would let every user read them.
   const bool creates = detail::ascii_lower(config_.value("datadir.autocreate")) != "false";
   for (const fs::path& directory : {data_, data_log_}) {
     if (!creates || directory.empty()) continue;
@@ -275,11 +275,12 @@ result<void> ensemble_member::prepare_directories() const {
       return failed(directory, bad.message());
   }
   std::error_code ignored;
-  // Deletes the epoch -1, which a server writes if it starts without a vote. The server rejects that epoch once it has a snapshot.
+  // Deletes epoch files that contain -1. A server writes -1 if it starts without data and is not allowed to vote. Once that
+  // server has a snapshot, it would reject the value at its next start.
   for (const char* name : {"currentEpoch", "acceptedEpoch"}) {
     if (const auto file = data_ / "version-2" / name; first_word(file) == "-1") fs::remove(file, ignored);
   }
-  // Apache ZooKeeper looks for the file `initialize` in dataLogDir, if it has one.
+  // Moves the file `initialize` to dataLogDir if that directory is configured, because Apache ZooKeeper looks for it there.
   if (data_log_.empty() || !fs::exists(initialize_file(), ignored)) return {};
   fs::remove(initialize_file(), ignored);
   const auto moved = data_log_ / initialize_file().filename();
@@ -323,7 +324,7 @@ result<std::vector<ensemble_member>> open_ensemble(const fs::path& folder) {
     if (fs::exists(place(1))) return failed(place(1) / "zoo.cfg", "cannot read the file");
     return failed(place(1), "does not exist; create it with zkr ensemble init");
   }
-  // A server that was down during a reconfiguration has an older version.
+  // Finds the newest configuration. The files can differ, because a server may have been down during a reconfiguration.
   const auto rank = [](const auto& one) {
     return std::pair(one.second.quorum.version, one.second.quorum.servers.size());
   };

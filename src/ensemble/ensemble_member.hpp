@@ -38,11 +38,13 @@ struct ensemble_plan {
   std::filesystem::path trust_store = {};
 };
 
-/// With a shorter tick, the fixed delays of ZooKeeper's election and the pauses of Java's usual garbage collector matter.
+/// The shortest tickTime that needs no tuning. Below it, the fixed delays in ZooKeeper's leader election and the pauses of
+/// Java's usual garbage collector are long compared with a tick.
 inline constexpr std::chrono::milliseconds shortest_untuned_tick{200};
 
-/// Returns a plan without members whose limits, in seconds, are no shorter than in Apache's sample configuration.
-/// Only the time after which a silent server is dropped shrinks with the tick.
+/// Returns the settings for an ensemble with this tickTime, without any members. initLimit and maxSessionTimeout last at
+/// least as many seconds as in Apache's sample configuration. Only syncLimit, the time after which a silent server is
+/// dropped, gets shorter with a shorter tick.
 [[nodiscard]] ensemble_plan plan_for_tick(std::chrono::milliseconds tick);
 
 /// Creates the members' directories in `folder`: member-1/zoo.cfg, member-1/data/myid, member-1/data/initialize and so
@@ -84,8 +86,9 @@ class ensemble_member {
   [[nodiscard]] bool has_data() const;
   /// The voters whose directories are not on this host.
   [[nodiscard]] const std::vector<detail::published_server>& remote_voters() const noexcept { return remote_voters_; }
-  /// Whether `start()` tells Apache ZooKeeper not to vote without data. That is necessary if the data of some voters cannot
-  /// be seen from here. The file data/initialize allows the vote once, and the server then deletes it.
+  /// Whether `start()` forbids the server to vote while it has no data. That is necessary if some voters are on other
+  /// hosts, because this process cannot see whether they have data. The file data/initialize lifts the ban for one start,
+  /// and the server then deletes the file.
   [[nodiscard]] bool needs_data_to_vote() const noexcept { return votes_ && !remote_voters_.empty(); }
   /// Whether the server has any snapshot. It writes one as soon as it may vote.
   [[nodiscard]] bool has_snapshot() const;

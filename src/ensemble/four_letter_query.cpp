@@ -155,9 +155,10 @@ void four_letter_query::write() {
     return fail("TLS is not available; link the program with zkrecipes_tls");
   }
   (void)stream_->write(command);
-  // Schedules a newline as a fifth byte. A TLS port waits for five bytes before it rejects plaintext, and would look like a
-  // stalled server. A plaintext server that leaves the byte unread resets the connection, which can truncate a long reply.
-  // The newline is therefore delayed, and is used only with srvr.
+  // Schedules a newline after the command, to detect a TLS port. Such a port waits for five bytes before it rejects
+  // plaintext, so after only four bytes it would look like a stalled server. But a plaintext server that closes with the
+  // newline unread resets the connection, which can truncate a long reply. The newline is therefore sent only if the reply
+  // is late, and only after srvr, whose reply is short.
   if (!target_.tls && command == "srvr") {
     const auto now = boot_clock::now();
     newline_at_ = now + std::min(newline_delay, (until_ - now) / 2);

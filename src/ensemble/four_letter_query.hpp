@@ -55,7 +55,8 @@ class query_tls {
   [[nodiscard]] std::shared_ptr<wire::stream> wrap(std::shared_ptr<polled_stream> plain, const std::string& host);
 
  private:
-  detail::event_loop unused_loop_;  ///< TLS posts work only for handlers and partial writes. Queries have neither.
+  /// The TLS stream requires an event loop, but uses it only for handlers and partial writes. Queries have neither.
+  detail::event_loop unused_loop_;
   std::mutex mutex_;
   std::shared_ptr<wire::tls_wrapper> wrapper_;  // guarded by mutex_
 };

@@ -19,8 +19,8 @@ const detail::published_server* server_line(const member_config& config, std::si
   return config.quorum.find(static_cast<std::int64_t>(number));
 }
 
-/// Derives the port of server `number`, because the servers on one host usually have consecutive ports. Returns nothing if
-/// the `known` servers do not.
+/// Derives the port `key` of server `number`, because the servers on one host usually have consecutive ports. Returns
+/// nothing if the ports of the `known` servers are not consecutive.
 std::optional<std::string> consecutive_port(const member_configs& known, std::string_view key, std::size_t number) {
   std::optional<long> base;
   for (const auto& [other, config] : known) {

@@ -20,7 +20,8 @@ namespace zkr::testing {
                                                               const member_configs& known, std::size_t model,
                                                               std::size_t number);
 
-/// Returns `own`, changed to refer to a copy of the dynamic configuration file of `model` in `own_folder`.
+/// Returns the configuration `own` with the dynamic configuration of `model`. Its dynamicConfigFile names a file in
+/// `own_folder`.
 [[nodiscard]] member_config with_dynamic_file_of(const member_config& own, const std::filesystem::path& own_folder,
                                                  const member_config& model);
 

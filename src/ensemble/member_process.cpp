@@ -96,17 +96,18 @@ result<void> terminate_server(const fs::path& folder, std::optional<pid_t> pid, 
 std::vector<std::string> member_flags(const ensemble_member& member) {
   const member_config& config = member.config();
   std::vector<std::string> flags{
-      // A server that comes back is noticed within a second, and not after up to a minute.
+      // Resends election messages at least once per second. By default, noticing a restarted server can take a minute.
       "-Dzookeeper.fastleader.maxNotificationInterval=1000", "-Dorg.slf4j.simpleLogger.showDateTime=true",
       "-Dorg.slf4j.simpleLogger.dateTimeFormat=yyyy-MM-dd'T'HH:mm:ss.SSSXXX"};
   if (member.needs_data_to_vote()) flags.emplace_back("-Dzookeeper.db.autocreate=false");
   const auto is_on = [&config](const char* key) { return detail::ascii_lower(config.value(key)) == "true"; };
-  // TLS between servers needs two settings that zoo.cfg may lack.
+  // With TLS between servers, closing the socket of a stalled peer can block and delay the leader's pings, which can give a
+  // lock two holders. These flags move the close to another thread (docs/design/beliefs.md).
   if (is_on("sslQuorum") || is_on("portUnification")) {
     flags.insert(flags.end(),
                  {"-Dzookeeper.leader.closeSocketAsync=true", "-Dzookeeper.learner.closeSocketAsync=true"});
   }
-  // Apache's start script knows this variable too.
+  // The user can add Java options through JVMFLAGS, as with Apache's start script.
   const char* const variable = std::getenv("JVMFLAGS");
   std::istringstream words(variable == nullptr ? "" : variable);
   const std::chrono::milliseconds tick(std::strtol(config.value("tickTime").c_str(), nullptr, 10));
@@ -120,8 +121,9 @@ std::vector<std::string> member_flags(const ensemble_member& member) {
   const bool has_collector = std::any_of(given.begin(), given.end(), is_collector);
   if (has_collector) flags.emplace_back("-XX:-UseSerialGC");  // Java rejects two garbage collectors.
   if (tick > 0ms && tick < shortest_untuned_tick) {
-    // These flags shorten pauses. ZGC is experimental in Java 11, and Java 8 lacks it. The optimizing compiler speeds up the
-    // snapshot that a new leader takes. Without PerfDisableSharedMem, a busy disk can prolong a pause.
+    // These flags shorten Java's pauses. The first two are for the collector ZGC, which Java 8 lacks and Java 11 treats as
+    // experimental. Level 4 enables the optimizing compiler, which speeds up the snapshot that a new leader takes. Without
+    // PerfDisableSharedMem, a busy disk can prolong a pause.
     flags.insert(flags.end(), {"-XX:+IgnoreUnrecognizedVMOptions", "-XX:+UnlockExperimentalVMOptions",
                                "-XX:TieredStopAtLevel=4", "-XX:+PerfDisableSharedMem"});
     if (!has_collector) flags.insert(flags.end(), {"-XX:-UseSerialGC", "-XX:+UseZGC"});

@@ -60,7 +60,8 @@ std::shared_ptr<ticket_cache> ticket_cache::of(const std::string& keytab, const 
     std::map<std::pair<std::string, std::string>, std::shared_ptr<ticket_cache>> current;  // guarded by mutex
   };
   static detail::per_process<registry> caches;
-  static std::atomic<std::uint64_t> made = 0;  // A forked child keeps counting, and so avoids its parent's names.
+  // Numbers the caches. A forked child continues this count, and so never reuses the name of a cache of its parent.
+  static std::atomic<std::uint64_t> made = 0;
   auto& all = caches.get();
   const std::scoped_lock lock(all.mutex);
   auto& cache = all.current[{keytab, principal}];
@@ -183,8 +184,9 @@ class kerberos_login final : public wire::sasl_login {
  private:
   enum class stage { greeting, offered, chosen };
 
-  /// A cached ticket becomes useless when the key of the server or of the KDC is changed, and no error says so. After any
-  /// failure the client therefore discards its cached tickets. Returns true if new tickets could make a difference.
+  /// Discards the cached tickets after any failure. A ticket becomes useless when the key of the server or of the KDC
+  /// changes, and no error identifies that cause. Returns true if the failed attempt used cached tickets, so that a retry
+  /// with new tickets may succeed.
   [[nodiscard]] bool discard_tickets() const {
     if (cache_) cache_->discard();
     return cache_had_tickets_;

@@ -39,12 +39,14 @@ std::optional<acl_list> whole_acl(const acl_list& shown, const std::vector<ident
       whole.push_back(entry);
       continue;
     }
-    // The server would hide nothing if an entry with ADMIN permission had this client's password.
+    // Fails if the hidden entry is not this client's own. An entry with ADMIN permission cannot be its own, even if the
+    // user name matches, because the server hides no hashes from a client that has ADMIN permission.
     const auto is_named = [&entry](const identity& who) { return names_identity(entry, who); };
     if ((entry.perms & perms::admin) != 0 || std::ranges::none_of(own, is_named)) return std::nullopt;
     own_perms = entry.perms;
   }
-  // The scheme auth gives the same permissions to all of the client's identities except its address.
+  // One `auth` entry will replace the hidden entries. The server expands it to all of the client's identities except its IP
+  // address, so each of those identities must already have exactly these permissions.
   for (const auto& who : own) {
     if (who.scheme != "ip" && !has_only_entry(shown, who, own_perms)) return std::nullopt;
   }

@@ -12,8 +12,8 @@ constexpr std::string_view guard_prefix = "_guard_";
 
 }  // namespace
 
-// These functions require an exact version, even -1, which matches every version in a request. Only the version -1 becomes 0
-// after a write, so the transaction writes the znode and then checks for version 0.
+// These functions make a write conditional on an exact version. A znode's version can wrap around to -1, which a request
+// would treat as "any version". To require -1, the transaction therefore writes the znode and then checks for version 0.
 
 std::size_t set_at(transaction& writes, std::string path, std::string data, std::int32_t version) {
   const auto first = writes.operations().size();

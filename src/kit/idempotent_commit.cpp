@@ -45,8 +45,9 @@ class marked_commit_machine final : public recipes::settled_machine {
     commit_once(std::move(transaction_.set(marker_, uuid_, seen_.version)), on_committed, seen_);
   }
 
-  /// Raises the marker znode's version, so that no lost attempt can be applied after `rejection`. The caller's conditions can become
-  /// true again, but the marker's version never recurs. The marker's data then shows whether a lost attempt came first.
+  /// Called when the server has rejected a retry, while an earlier attempt with a lost reply may still arrive. The caller's
+  /// conditions could be true again by then. This function therefore raises the marker znode's version, which every attempt
+  /// checks. It then reads the marker, which contains our UUID if an earlier attempt has already been applied.
   void make_final(const error& rejection, std::size_t marker_at) {
     const auto on_read = [this, rejection, marker_at](recipes::settled<node> marker) {
       if (marker && marker->data == uuid_) {
@@ -75,7 +76,8 @@ class marked_commit final : public detail::multi_step_operation<recipes::committ
         machine_(std::move(writes), marker) {}
 
  private:
-  // Later reads prove something only in the session in which the write was sent.
+  // Binds the call to one session. After a lost reply, a read shows the write's outcome only in the session that sent the
+  // write.
   void begin() override {
     pin_session([this] { feed(recipes::start{}); });
   }
@@ -120,7 +122,8 @@ class marked_commit final : public detail::multi_step_operation<recipes::committ
   handler<Answer> answered(recipes::tag which) {
     return step<Answer>([this, which](const result<Answer>& answer) { take(which, answer); });
   }
-  /// The machine retries its requests itself, because their order matters. Any other failure of the client ends the call.
+  /// Passes a reply to the machine. That includes a rejection by the server and a temporary error, because the machine must
+  /// retry its requests in the right order. Any other error ends the call.
   template <typename Answer>
   void take(recipes::tag which, const result<Answer>& answer) {
     if (!answer) {
@@ -169,8 +172,9 @@ class resolved_commit final : public detail::multi_step_operation<recipes::commi
     pin_session([this] { create_marker(); });
   }
 
-  /// Each attempt uses a new name. Otherwise a delayed create could bring the marker znode back, and the transaction could
-  /// be applied twice.
+  /// Creates the marker znode, under a new name for each attempt. With a reused name, a delayed create could recreate the
+  /// marker after its deletion. A delayed attempt of the transaction would then pass its check of the marker, and be
+  /// applied twice.
   void create_marker() {
     marker_ = join_path(path(), "_commit_" + recipes::random_uuid(steps()));
     auto made = step<created>([this](const result<created>& marker) { on_marker(marker); });
@@ -264,8 +268,8 @@ class resolved_commit final : public detail::multi_step_operation<recipes::commi
                      std::move(take));
   }
 
-  /// Checks whether the transaction has created the newest candidate, whose czxid is then the transaction's zxid. Newer
-  /// znodes have higher sequence numbers.
+  /// Recovers the name of a sequential znode after a lost reply. A candidate was created by the transaction if its czxid is
+  /// the transaction's zxid. The candidates are checked newest first, which means highest sequence number first.
   void check_newest_candidate(sequence_search& search) {
     if (search.found.size() == search.operations.size()) {
       for (std::size_t i = 0; i < search.found.size(); ++i) results_[search.operations[i]].path = search.found[i];

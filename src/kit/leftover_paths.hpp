@@ -11,8 +11,8 @@
 
 namespace zkr::detail {
 
-/// Counts the persistent parent znodes that the recipes of one client create, and reports once if very many of them stay.
-/// It needs no lock, because it runs only where the client's machines do.
+/// Counts the persistent parent znodes that the recipes of one client create, and warns once if very many are never
+/// deleted. It needs no lock, because it runs only on the strand of the client's recipe machines.
 class leftover_paths {
  public:
   static constexpr std::size_t many = 1000;

@@ -25,7 +25,8 @@ class lock_breaker final : public multi_step_operation<break_result> {
  private:
   using results = std::vector<transaction_result>;
 
-  /// A version at which the holder's znode had the break mark, which asks the holder to stop. The mark stays while the version does.
+  /// A version of the holder's znode whose data has the break mark (the request to stop), and when that version was first
+  /// seen. While the znode keeps this version, no write can have erased the mark.
   struct standing_mark {
     std::int32_t version = 0;
     time_point since;
@@ -42,7 +43,8 @@ class lock_breaker final : public multi_step_operation<break_result> {
   void poll() {
     if (request_.stop.stop_requested()) return finish(error(errc::cancelled, "break", request_.path));
     if (!is_claim()) return read_holder();
-    // The epoch znode is read first. If the same leader is still there afterwards, the epoch's version belongs to its term.
+    // Reads the epoch znode before the leader's znode. If the second read still finds the same leader, the epoch's version
+    // is known to belong to that leader's term.
     steps().async_get(request_.epoch_path, step<node>([this](result<node> epoch) {
                         if (!epoch) return retry_or_fail(epoch.error());
                         epoch_ = *std::move(epoch);
@@ -92,7 +94,8 @@ class lock_breaker final : public multi_step_operation<break_result> {
     auto data = with_mark(payload_of(*holder_));
     const std::size_t at = recipes::set_at(writes, request_.path, data, holder_->stat.version);
     steps().async_commit(std::move(writes), step<results>([this, at, data](const result<results>& written) {
-                           // A client that writes all the time must not keep the break from its next step.
+                           // Another write came first. Retries are limited, so that a client that writes constantly cannot
+                           // stall the break.
                            if (!written && written.error().code() == errc::bad_version)
                              return !asked_at_ && ++conflicts_ < most_attempts ? poll() : take_step();
                            if (!written) return retry_or_fail(written.error());
@@ -117,7 +120,8 @@ class lock_breaker final : public multi_step_operation<break_result> {
 
   void delete_znode() {
     transaction removal;
-    // A claim_election has one fixed path, which the next leader may own by now. The epoch's version guards against that.
+    // All leaders of a claim_election use the same path, so the znode may be the next leader's by now. A new leader changes
+    // the epoch znode, so the deletion is made conditional on the epoch's version.
     if (is_claim()) recipes::set_at(removal, request_.epoch_path, epoch_.data, epoch_.stat.version);
     if (mark_) {
       recipes::remove_at(removal, request_.path, mark_->version);
@@ -132,8 +136,8 @@ class lock_breaker final : public multi_step_operation<break_result> {
                          }));
   }
 
-  /// A writer of a shared_mutex may have downgraded to a reader with the same sequence number, and then still holds the
-  /// lock.
+  /// Called when the holder's znode is gone. A writer of a shared_mutex may have downgraded, which replaces its znode with
+  /// a reader's znode of the same sequence number. It then still holds the lock, so the break continues with that znode.
   void on_gone() {
     if (node_name(request_.path).find(writer_pattern) == std::string_view::npos) return end(break_result::gone);
     request_.path.replace(request_.path.rfind(writer_pattern), writer_pattern.size(), reader_pattern);

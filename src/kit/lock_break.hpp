@@ -23,8 +23,8 @@ struct break_request {
   std::string path;  ///< The holder's znode.
   /// The epoch znode, if `path` is that of a claim_election; otherwise empty.
   std::string epoch_path = {};
-  /// Returns the longest session timeout that the holder may have, as far as is known. The result may grow. It decides only
-  /// how long the break waits.
+  /// Returns the longest session timeout that the holder may have, as far as is known. A later call may return a larger
+  /// value. The value affects only how long the break waits.
   std::function<duration()> longest_session = {};
   /// The holder's session timeout, as the operator states it. If this is unset, the break never deletes an ephemeral znode.
   std::optional<duration> lease = std::nullopt;

@@ -132,8 +132,8 @@ class node_lease_machine final : public recipes::settled_machine {
     ask(recipes::check_exists{path()}, &node_lease_machine::remove_if_ours);
   }
 
-  /// Deletes the znode if it is still ours. give_back() is unsuitable: it retries after a lost reply, and by then a
-  /// recreated parent may have reused the name.
+  /// Deletes the znode if it is still ours. give_back() is not used, because it retries a deletion without checking the
+  /// znode. If the parent has been recreated meanwhile, the retry could delete another client's znode of the same name.
   void remove_if_ours(recipes::settled<stat_t> found) {
     if (found ? !is_ours(*found) : found.is(errc::no_node)) return may_have_removed_ ? end() : on_deleted();
     if (!found) return give_up_removal(found.error());

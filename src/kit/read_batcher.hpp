@@ -24,8 +24,8 @@ class read_batcher {
   /// Records that the machine is about to handle an event.
   void begin_step() noexcept { step_has_reads_ = false; }
   void add(tag which, read_node read);
-  /// Whether `other` may be sent before the waiting reads, and so be answered first. Only a listing without a watch may
-  /// overtake the reads that the machine requested for earlier events.
+  /// Whether `other` may be sent before the waiting reads, and so be answered first. That is allowed only if `other` lists
+  /// children without a watch, and the machine has requested no read while handling the current event.
   [[nodiscard]] bool may_be_overtaken_by(const request& other) const noexcept;
 
   [[nodiscard]] bool has_due(urgency when) const noexcept {
@@ -39,9 +39,9 @@ class read_batcher {
   /// If this is false, the driver sends each taken read in a request of its own, and does not call begin_replies().
   [[nodiscard]] bool shares_requests() const noexcept { return shares_requests_; }
 
-  /// Records the reply to a batch, and returns the reads whose replies the machine gets before end_replies(). If the
-  /// server or the transport does not support batches, or the server rejects this one as too large, the result is empty and
-  /// the reads wait again.
+  /// Records the reply to a batch, and returns the batch's reads. The driver passes their results to the machine, and then
+  /// calls end_replies(). If the server or the transport does not support batches, or the server rejects the batch as too
+  /// large, the reads are queued again and the result is empty.
   [[nodiscard]] batch begin_replies(batch sent, const result<std::vector<result<node>>>& replies);
   void end_replies() noexcept { replying_ = false; }
 

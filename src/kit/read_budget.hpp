@@ -28,10 +28,11 @@ class read_budget {
   ///
   /// @return False if the read does not fit.
   [[nodiscard]] bool admit(std::string_view path);
-  /// Records that a znode has just been written, which lowers the size estimate for its directory and so admits more reads.
-  /// Otherwise a reader could not keep up with the writers in a new directory.
+  /// Records that a znode has just been written. The write counts as a sample of size 0 for its directory, which lowers the
+  /// estimate and admits more reads at once. Otherwise a reader could not keep up with the writers in a new directory.
   void note_write(std::string_view path);
-  /// Resets the counts of reads in flight. This admits urgent reads, which cannot wait for earlier replies and get their own request.
+  /// Forgets the reads in flight, so that the whole budget is free again. It is called for urgent reads, which cannot wait
+  /// for earlier replies. Those reads go into a separate request, so no single reply exceeds the budget.
   void overdraw() noexcept;
   /// Records the reply to a read that was admitted. `bytes` is the size of the data, or empty if the read failed.
   void settle(std::string_view path, std::optional<std::size_t> bytes);

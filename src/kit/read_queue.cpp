@@ -42,7 +42,7 @@ void read_queue::settle(const batch& sent, const result<std::vector<result<node>
       if (one) {
         bytes = one->data.size();
       } else if (sent[i].is_small && one.error().code() == errc::no_node) {
-        bytes = 0;  // Any other missing znode says nothing about the size of the next znode.
+        bytes = 0;  // Only with `is_small` does a missing znode count as a sample of size 0.
       }
     }
     budget_.settle(sent[i].path, bytes);

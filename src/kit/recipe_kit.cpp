@@ -93,8 +93,8 @@ class ending_state final : public detail::subscription_state {
   unique_function<void()> on_end_;
 };
 
-/// Calls one handler for whichever comes first: the result, the deadline or a stop request. No timer fires after the
-/// client's destructor, so that destructor completes the handler too.
+/// Calls a handler once, for whichever comes first: the result, the deadline or a stop request. If the client is destroyed
+/// before that, its destructor completes the handler, because the deadline's timer can no longer fire.
 class limited final : public detail::completion, public std::enable_shared_from_this<limited> {
  public:
   limited(std::shared_ptr<detail::client_core> core, std::string_view what, handler<void> done)
@@ -285,7 +285,8 @@ report_gate::report_gate(const operations& client, unique_function<void()> on_en
     : client_(client), state_(std::make_shared<ending_state>(std::move(on_end), is_alive(client))) {}
 
 void report_gate::run(unique_function<void()> report) const {
-  // After the client has ended, a report would run inline, possibly inside a destructor. It is dropped unless this thread may run it.
+  // Once the client has shut down, run_handler() would call the report on this thread, possibly inside a destructor. The
+  // report is therefore dropped, unless it belongs on the client's inner strand or this thread is already on its strand.
   if (const auto& core = recipe_access::core(client_);
       core && !is_alive(client_) && static_cast<const ending_state&>(*state_).began_with_client) {
     const auto where = core->dispatch().strand_of(recipe_access::handlers(client_));

@@ -86,7 +86,7 @@ settled_machine::awaited& settled_machine::send_with_rule(operation&& what, late
       zkr::detail::raise(own_error(errc::invalid_argument, "late_copy::use_new_name() needs a write that deletes " +
                                                                rule.path_ + ", or creates it as an ephemeral znode"));
     }
-    rule.rule_ = late_copy::rule::none;  // Once the znode is deleted, a delayed deletion finds nothing.
+    rule.rule_ = late_copy::rule::none;  // The name is not reused, so a delayed deletion finds nothing to delete.
   }
   const auto flight = next_flight();
   note_creates(flight, what);
@@ -122,8 +122,8 @@ void settled_machine::carry_out(tag flight, const late_copy& rule, const callbac
   resolve();
 }
 
-/// Raises the znode version that a lost write expects, so that the servers can no longer apply that write. This continues
-/// whichever states the machine enters, and the machine does not finish before it is done.
+/// Raises the znode version that a write with a lost reply expects, so that the servers can no longer apply that write.
+/// Entering another state does not cancel this work, and the machine does not finish before it is done.
 void settled_machine::stop_copy(const late_copy& rule, const std::function<void()>& then) {
   ++stopping_copies_;
   const auto stopped = [this, then] {
@@ -146,8 +146,8 @@ void settled_machine::keep_only_rule(awaited& write) {
   };
 }
 
-/// Calls stop_copy() for each unanswered write, without waiting to see whether its reply is lost. The machine is ending, and
-/// its caller may make the next call at once. The versions must be raised before that call's requests.
+/// Called when the machine is ending. Raises the version that each unanswered write expects, without waiting for its reply.
+/// The application may start its next call at once, and a delayed write must not be applied after that call's requests.
 void settled_machine::stop_unanswered_copies() {
   std::vector<late_copy> rules;
   std::erase_if(awaited_, [&](const auto& entry) {
@@ -162,9 +162,10 @@ void settled_machine::raise_version(const std::string& path, std::int32_t versio
   raise_until_answered(late_copy::raise_version(path, version, guard), then, lasting::state);
 }
 
-// Rewrites the znode's data to raise its version, until the server sends any reply. If the server rejects this write, it
-// would reject a lost write of the same znode too. But if this client may not write the znode, a lost transaction that only
-// checks the version can still be applied.
+// Raises a znode's version by rewriting its data, so that a lost write which expects the old version fails. It retries
+// until the server replies. A rejection ends the retries too, because the server would also reject a lost write of that
+// znode. One gap remains: if this client lacks WRITE permission, a lost transaction that only checks the version can still
+// be applied.
 void settled_machine::raise_until_answered(const late_copy& rule, const std::function<void()>& then, lasting how_long) {
   const auto on_read = [=, this](machine&, const event& what) {
     const settled<node> found(std::get<reply>(what).value);
@@ -183,10 +184,11 @@ void settled_machine::raise_until_answered(const late_copy& rule, const std::fun
 
 // ---- ephemeral znodes that a late copy may create -------------------------------------------------------------------
 //
-// After a create has lost its reply, the client counts the znode as in use, and does not delete it as a leftover. That lasts
-// until the client sees the znode, a retry or a deletion, or until the machine calls disown(). `open_creates_` tracks the
-// same replies, so that the machine never disowns a create that the client has already resolved. Otherwise it could disown
-// another machine's later create of the same path.
+// When an ephemeral create loses its reply, the client does not know whether the machine uses the znode, and so does not
+// delete it as a leftover. The client resolves the create when a reply shows the znode, a retry or a deletion.
+// Alternatively, the machine gives the znode up with disown(). The machine must not disown a create that the client has
+// already resolved, because the call could then hit another machine's later create of the same path. `open_creates_`
+// therefore follows the same replies as the client.
 
 settled_machine::open_create* settled_machine::note_creates(tag flight, const operation& what) {
   auto paths = ephemerals_of(what);
@@ -238,7 +240,8 @@ void settled_machine::resolve_creates(tag which, const awaited& one, const resul
     if (value || (is_missing && std::holds_alternative<remove_node>(*one.what))) {
       forget_create(path);
     } else if (is_missing) {
-      // The machine no longer wants these znodes. The client cannot infer that from a failed transaction, so it is told.
+      // The machine has tried to delete this znode, so it no longer wants it. The client cannot infer that from a failed
+      // transaction, so the machine disowns the znode explicitly.
       disown_creates([&](const open_create& open) { return includes_path(open.paths, path); });
     }
   }

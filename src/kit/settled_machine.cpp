@@ -134,7 +134,8 @@ void settled_machine::end_session() {
     go_on("between_sessions");
     on_session_over();
   }
-  // This comes after on_session_over(), so that a reaction already sees the machine without its session.
+  // This can run the callback of a pending transaction. It comes after on_session_over(), so that the derived class already
+  // knows in that callback that the session has ended.
   for (auto& one : writes_) one.end_with_session();
   late_commit_ = late_commit::none;
   open_creates_.clear();
@@ -176,7 +177,8 @@ void settled_machine::drop_grant() {
 void settled_machine::lose_grant(const error& why) {
   if (!std::exchange(has_grant_, false)) return;
   if (was_granted_) blame(own_error(errc::ownership_lost, why.message()));
-  // Without a recorded error, is_over() stays false, and the derived class may try again with a new znode.
+  // Records the error only if a new znode would not help. As long as no error is recorded, is_over() stays false, and the
+  // derived class may try again with a new znode.
   if (!is_retryable_loss(why)) blame(why);
   on_grant_ended();
 }
@@ -195,7 +197,8 @@ bool settled_machine::release_is_unconfirmed() const noexcept {
 void settled_machine::enter(std::string_view state) {
   go_on(state);
   ++states_entered_;
-  // The servers may still apply an unanswered write in a later state, so the write's `late_copy` rule has to survive forget().
+  // forget() drops the requests of the old state. The servers may still apply an unanswered write, so each such write first
+  // gets an entry that outlasts the state and still carries out its `late_copy` rule.
   for (auto& [which, one] : awaited_) {
     if (one.rule && one.lasts == lasting::state) keep_only_rule(one);
   }
@@ -209,7 +212,8 @@ void settled_machine::give_up(errc why) {
   if (!was_granted_) blame(interruption(why));
   if (life_ == life::idle) return end();
   for (auto& one : writes_) one.send_no_more();
-  // The grant ends before the derived class deletes its znode, which lets the next holder in.
+  // Ends the grant first, because on_cancel() deletes the znode, and the next holder can acquire as soon as the znode is
+  // gone.
   drop_grant();
   on_cancel();
 }
@@ -232,7 +236,7 @@ void settled_machine::succeed(emit_action verdict) {
 }
 
 void settled_machine::blame(error why) {
-  // Whatever has failed since, the write whose reply was lost may have been applied.
+  // An earlier write has lost its reply and may have been applied, so the outcome is unknown, whatever the error is.
   if (has_written_ && has_lost_write_ && !was_granted_) why.set_sent(outcome::unknown);
   if (!problem_) problem_ = std::make_unique<error>(std::move(why));
 }

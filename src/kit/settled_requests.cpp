@@ -6,8 +6,9 @@
 // The requests, watches and timers of a settled machine. Each has an entry in `awaited_` under its tag. An event whose
 // tag has no entry is ignored, so erasing the entry is all that it takes to forget a request.
 //
-// A *flight* is a request together with the reads that follow it through ask_behind(). Those reads must see the effect
-// of the request, so its unanswered requests are sent again together, and in order. Its number is the first tag that it had.
+// A *flight* is a request together with the reads that follow it through ask_behind(). Those reads must see the effect of
+// the request, so a retry resends all unanswered requests of the flight in order. A flight is identified by the original
+// tag of its first request.
 namespace zkr::recipes {
 
 // ---- sending --------------------------------------------------------------------------------------------------------
@@ -21,7 +22,8 @@ settled_machine::awaited& settled_machine::send_unrepeated(tag flight, operation
 settled_machine::awaited& settled_machine::send(tag flight, operation&& what, callback&& then, callback&& otherwise) {
   const bool is_read = std::holds_alternative<read_node>(what) || std::holds_alternative<check_exists>(what) ||
                        std::holds_alternative<list_children>(what);
-  // A lagging server may not have the lost write yet, so a write barrier precedes the first read of an `in_doubt` callback.
+  // If this is the first read of an `in_doubt` callback, it checks whether a write with a lost reply was applied. A write
+  // barrier is sent first, because a lagging server may not have that write yet.
   if (std::exchange(owes_barrier_, false) && is_read) send_fence(flight, path_);
   auto& one = send_unrepeated(flight, operation(what), std::move(then));
   one.what = std::make_unique<operation>(std::move(what));
@@ -54,8 +56,8 @@ tag settled_machine::last_flight() const {
   return last->second.flight;
 }
 
-/// Returns the sent and unanswered requests of the group (`flight`) of `one`: a request and its ask_behind() reads. They
-/// were sent together, so their entries are adjacent.
+/// Returns the sent and unanswered requests in the same group as `one`. A group (`flight`) is a request and the reads that
+/// ask_behind() has added to it. They were sent together, so their entries are adjacent.
 std::vector<tag> settled_machine::flight_around(awaited_by_tag::const_iterator one) const {
   const auto flight = one->second.flight;
   while (one != awaited_.begin() && std::prev(one)->second.flight == flight) --one;
@@ -115,7 +117,8 @@ void settled_machine::deliver(tag which, const event& what) {
   const auto then = std::exchange(one.then, nullptr);
   one.what = nullptr;
   one.unanswered = false;
-  // The entry stays only for a watch. It is updated before `then` runs, which may erase the entry by entering a state.
+  // Erases the entry, unless a watch still needs it. This happens before `then` runs, because `then` may invalidate
+  // `found`.
   if (!may_watch || !one.otherwise || one.lost != if_lost::repeat) awaited_.erase(found);
   if (then) then(*this, what);
 }
@@ -157,8 +160,9 @@ void settled_machine::stop(tag timer) {
   if (awaited_.erase(timer) != 0) act(stop_timer{timer});
 }
 
-/// Erases the entries that last only for the state, or also those that last for the session. A read that waits for the
-/// outcome of a write survives the end of the session, because that outcome may be found in the next session.
+/// Forgets the requests, watches and timers of the current state, or with `lasting::session` those of the whole session. A
+/// read that waits for the outcome of a write is kept at the end of a session, because the next session may find that
+/// outcome.
 void settled_machine::forget(lasting up_to) {
   std::erase_if(awaited_, [&](const auto& entry) {
     const auto& [which, one] = entry;
@@ -189,13 +193,15 @@ void settled_machine::make_directory(std::string_view directory, const directory
       refused_directories_.emplace_front(made.error().code(), "create", path, made.error().detail());
     }
   };
-  // A lost create needs no retry here. The next request then fails with `no_node`, and its sender starts again.
+  // This create is not retried. If it is lost, the request that needs the directory fails with `no_node`, and its sender
+  // creates the directory again.
   create_node what{std::string(directory), {}, {.mode = mode, .acl = how.acl}, true};
   send_unrepeated(next_flight(), std::move(what), std::move(note));
 }
 
-/// Apache ZooKeeper checks the ACL first, so the create of an ancestor that exists may fail with `no_auth`. The error
-/// of an ancestor therefore counts only if the directory's own create has failed with `no_node`.
+/// Returns the error that kept make_directory() from creating `directory`, if there is one. An ancestor's error is used
+/// only if the directory's own create has failed with `no_node`. That is because Apache ZooKeeper checks the ACL first, so
+/// the create of an ancestor can fail with `no_auth` although the ancestor exists.
 std::optional<error> settled_machine::why_missing(std::string_view directory) const {
   if (directory.size() <= 1) return error(errc::no_node, "create", "/", "the chroot does not exist");
   const auto refusal = std::find_if(refused_directories_.begin(), refused_directories_.end(),

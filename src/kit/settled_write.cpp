@@ -112,8 +112,9 @@ settled_machine::settled_write::settled_write(settled_machine& of, operation wha
                                     " could not be told from that of another client; put the latest uuid() into it, as "
                                     "settled_machine.hpp describes"));
   }
-  // The previous transaction has failed with `no_node`, but a lost attempt of it may still be applied. This may be its
-  // retry, after the machine has created the parents, so that attempt counts here too.
+  // The previous transaction has failed with `no_node`, but one of its attempts lost its reply and may still be applied.
+  // The machine may have created the parents, and be retrying that transaction now. This write therefore inherits the lost
+  // attempt.
   if (is<commit>() && std::exchange(of.late_commit_, late_commit::none) == late_commit::undecided) lost_attempts_ = 1;
 }
 
@@ -147,7 +148,8 @@ bool settled_machine::settled_write::has_own_uuid(const std::string& text) const
 
 bool settled_machine::settled_write::is_recognizable() const {
   if (const auto* set = std::get_if<set_data>(&what_)) return has_own_uuid(set->data);
-  // A deletion leaves nothing that could carry a UUID, and an ephemeral znode shows its session.
+  // A deletion needs no UUID, because it leaves nothing to read. An ephemeral znode is recognized by its owner's session
+  // ID.
   if (is<remove_node>() || is_ephemeral() || name_is_unique_) return true;
   if (const auto* made = std::get_if<create_node>(&what_))
     return !is_sequential(made->options.mode) && has_own_uuid(made->data);
@@ -167,8 +169,9 @@ void settled_machine::settled_write::send(Operation what, on_answer<Operation> t
   of_.send(flight_, std::move(what), std::move(then.call_)).lasts = lasting::session;
 }
 
-/// Ignores the pending replies to the ask_behind() reads after this write, because they may show the state before the write.
-/// The write's own requests (`lasting::session`) are erased instead, because the next attempt() or look() replaces them.
+/// Makes the machine ignore the pending replies to the reads that ask_behind() has sent after this write, because those
+/// replies may show the state before the write. send_followers() resends the reads later. The write's own pending requests
+/// (`lasting::session`) are erased, because the next attempt() or look() replaces them.
 void settled_machine::settled_write::hold_back_followers() {
   for (const auto which : of_.whole_flight(flight_)) {
     auto& one = of_.awaited_.at(which);
@@ -215,8 +218,9 @@ void settled_machine::settled_write::look() {
 }
 
 void settled_machine::settled_write::look_at_marker() {
-  // The stat suffices for a new marker znode with a unique name. It also suffices for an existing marker that is empty and
-  // ephemeral: recipes reuse such a znode within a session, and only its version changes.
+  // Reads the marker znode to learn whether the transaction was applied. Its data is not needed in two cases. If the
+  // transaction creates the marker under a unique name, its existence is the proof. If the transaction sets an empty
+  // ephemeral marker, which recipes reuse within a session, only the version changes.
   const bool stat_is_enough = creation() ? name_is_unique_ : is_ephemeral() && marker_data().empty();
   if (stat_is_enough) {
     return send(check_exists{witness()}, [this](settled<stat_t> found) {
@@ -325,8 +329,8 @@ void settled_machine::settled_write::judge_commit(const result<stat_t>& found, c
   const bool has_our_data = data != nullptr ? *data == marker_data() : creates || found->data_length == 0;
   if (!written_once || !has_our_owner || !has_our_data)
     return refuse(errc::connection_loss, outcome::unknown, "another client modified the marker znode");
-  // Without a UUID, another machine of this session could have written the same data to the marker znode. The transaction's
-  // other znodes then have to show the marker's zxid.
+  // If the marker znode has no UUID, another machine of this session could have written the same data to it. In that case,
+  // check_traces() verifies that the transaction's other znodes were changed at the same zxid as the marker.
   const bool is_proof = data == nullptr || name_is_unique_ || marker_data_is_unique_;
   traces_ = is_proof ? std::vector<commit_trace>() : traces_before_marker(std::get<commit>(what_).writes);
   check_traces(*found);
@@ -358,7 +362,8 @@ void settled_machine::settled_write::check_traces(const stat_t& marker) {
 /// Called when look() has shown that no attempt has been applied so far.
 void settled_machine::settled_write::on_missing() {
   if (!rejection_) return again();
-  // A version never recurs, so `bad_version` rules out the lost attempts too. Other conditions can become true again.
+  // After `bad_version`, a delayed attempt will fail too, because a version never recurs. After any other rejection, the
+  // failed condition can become true again, so a delayed attempt may still be applied.
   rejection_->set_sent(rejection_->code() == errc::bad_version ? outcome::not_applied : outcome_if_missing());
   answer(*rejection_);
 }
@@ -379,12 +384,12 @@ void settled_machine::settled_write::account_for_lost_attempts(const result<repl
   if (!creation() || !is_ephemeral()) return;
   const bool is_numbered = is_sequential(*creation());
   if (was_found && is_numbered) of_.act(emit_action{.what = emit_adopted, .text = std::get<created>(*value).path});
-  // The machine will not use a further znode that a lost attempt creates. disown() lets the client delete such a znode.
+  // A delayed attempt may still create a znode that the machine will not use. disown() lets the client delete that znode.
   if (is_numbered || (!value && !is_open)) of_.disown(witness(), lost_attempts_);
 }
 
-/// Records that the transaction's ephemeral znodes may be in use, because the caller may use them after an unknown outcome.
-/// The client treats them as leftovers only after the machine has tried to delete them.
+/// Records that the outcome of a transaction is unknown, so the caller may be using the ephemeral znodes that it creates.
+/// The client must then not delete those znodes as leftovers, unless the machine has tried to delete them itself.
 void settled_machine::settled_write::leave_open(int attempts) {
   if (auto* const open = of_.note_creates(0, what_)) {
     open->attempts = attempts;
@@ -434,7 +439,8 @@ void settled_machine::settled_write::abandon() {
   if (!std::exchange(done_, true)) leave_open(lost_attempts_ + 1);
 }
 
-/// Counts the request in flight as a lost attempt. begin_session() reads its outcome, unless end_with_session() ends the write.
+/// Called when the session has ended. Counts the request in flight as an attempt with a lost reply. begin_session() reads
+/// its outcome in the next session, unless end_with_session() ends the write first.
 void settled_machine::settled_write::pause() {
   session_has_ended_ = true;
   ++lost_attempts_;
@@ -443,8 +449,8 @@ void settled_machine::settled_write::pause() {
 
 void settled_machine::settled_write::end_with_session() {
   if (done_ || !session_has_ended_ || !is_ephemeral()) return;
-  // The ephemeral znode has gone with the session. A single write has then left nothing, but the other writes of a
-  // transaction may remain.
+  // The ephemeral znode that would show the outcome was deleted with the session. A single write therefore has no lasting
+  // effect. A transaction may have changed other znodes too, so its outcome is unknown.
   if (is<commit>()) return refuse(errc::session_lost, outcome::unknown, "the session ended before the reply arrived");
   done_ = true;
 }

@@ -10,7 +10,7 @@
 
 namespace zkr::recipes {
 
-/// The evidence of a transaction on one znode, which lasts until another transaction overwrites it.
+/// A change that a transaction has made to one znode. A read can detect the change until another transaction overwrites it.
 struct commit_trace {
   std::string path;
   bool of_children = false;  ///< The transaction created a sequential child, or deleted a child.
@@ -28,7 +28,7 @@ struct commit_trace {
 /// Whether the server appends a sequence number to the znode's name.
 [[nodiscard]] bool is_sequential(create_mode mode) noexcept;
 
-/// Whether the reason for the end of a grant concerns only its znode or its lease, so that a new znode may succeed.
+/// Whether a grant has ended only because of its znode or its lease, so that the recipe may try again with a new znode.
 [[nodiscard]] bool is_retryable_loss(const error& grant_ended) noexcept;
 
 /// One write that is applied at most once. settled_write.cpp has the steps, and docs/design/settled.md has the table.

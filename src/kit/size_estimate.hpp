@@ -16,7 +16,8 @@ class size_estimate {
     sum_ += bytes;
     recent_ = std::max(bytes, recent_ - recent_ / 4);
   }
-  /// After n samples, the chance that the next size exceeds all of them is about 1 / (n + 1). The result is never zero.
+  /// Returns the estimate, which is never zero. It includes a margin of `largest` / (n + 1), because after n samples the
+  /// chance that the next size exceeds all of them is about 1 / (n + 1).
   [[nodiscard]] std::size_t expected() const noexcept {
     const auto mean = sum_ / std::max<std::size_t>(samples_, 1);
     return std::max(mean, recent_) + std::max<std::size_t>(1, largest / (samples_ + 1));

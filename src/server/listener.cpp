@@ -253,8 +253,8 @@ void listener::shift(received_bytes& input, std::size_t consumed) const {
   input.reserve(wire::frame_length_bytes + std::min(length, options_.max_frame_bytes));
 }
 
-// Enforces `max_input_bytes`. A client that withholds the end of a frame ties up memory. Well-behaved clients do not
-// reach the limit.
+// Closes the connections with the most unprocessed input until the total is within `max_input_bytes`. Otherwise clients
+// could use up the memory by sending frames that they never complete. Well-behaved clients do not reach the limit.
 void listener::bound_input() {
   while (input_bytes_ > options_.max_input_bytes) {
     const auto largest = std::max_element(links_.begin(), links_.end(), [](const auto& a, const auto& b) {
@@ -361,7 +361,8 @@ void listener::send(link& on) {
       on.sent = 0;
       if (!take_output(on)) break;
     }
-    // Any output may depend on the latest transaction at the time it was produced, even one of another client.
+    // Holds the output until the latest transaction before it is on disk. Even a read's reply may reveal another client's
+    // write.
     if (log_ != nullptr && on.sending_zxid > log_->durable()) return hold(on);
     const wire::stream::progress done = on.bytes->write(std::string_view(on.sending).substr(on.sent));
     if (done.over) return drop(on.id);
@@ -442,8 +443,8 @@ void listener::arm() {
   if (!handshakes_.empty()) next = std::min(next, handshakes_.front().first);
   if (!delayed_.empty()) next = std::min(next, delayed_.begin()->first);
   if (next != no_deadline) next -= step_;  // step_clock() does not advance the scheduler's clock
-  // A timer that fires too early finds nothing to do and is set again. That is cheaper than moving it
-  // for every request.
+  // Keeps a timer that is set for an earlier time. It will find nothing to do and be set again, which is cheaper than
+  // moving the timer for every request.
   if (next >= timer_at_) return;
   if (timer_ != 0) time_.cancel(timer_);
   timer_at_ = next;

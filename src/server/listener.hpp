@@ -135,8 +135,8 @@ class listener {
     connection_faults faults;
   };
 
-  /// The most sessions, and the most timed-out handshakes, that expire before other clients are served again. Closing a
-  /// connection takes about 20 us, and ten thousand may expire at the same moment.
+  /// The limit on the sessions that expire in one batch, and also on the handshakes that time out. Other clients are served
+  /// between batches, because closing a connection takes about 20 us and ten thousand may expire at the same moment.
   static constexpr std::size_t most_ends_at_once = 64;
 
   void tick(std::size_t most);

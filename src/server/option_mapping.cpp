@@ -31,7 +31,8 @@ std::optional<error> find_invalid_option(const server_options& options) {
   if (options.max_frame_bytes < 64 || options.max_frame_bytes > 0x7fff'ffff)
     return bad("max_frame_bytes must be between 64 and 2147483647");
   constexpr std::int64_t most = std::int64_t{1} << 62U;
-  // Negative IDs are those of servers 128 to 254. The smallest one marks containers, and a top byte of 255 marks TTL znodes.
+  // A session ID's top byte is the server's ID, so servers 128 to 254 have negative session IDs. Other negative values are
+  // reserved in ephemeralOwner: the smallest 64-bit value marks a container, and a top byte of 255 marks a TTL znode.
   const auto id = static_cast<std::uint64_t>(options.first_session_id);
   const bool high_server = id > 0x8000'0000'0000'0000 && id <= 0xfeff'ff00'0000'0000;
   if (id > std::uint64_t{most} && !high_server) {

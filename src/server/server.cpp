@@ -219,7 +219,9 @@ result<std::int64_t> server::impl::restore(std::string_view snapshot, bool after
   });
 }
 
-// A lease ends before the deadline of its session, and no client can renew it while the server's thread waits here.
+// Delays a restore until no client can still believe that it holds a lock. It waits for the latest deadline of a session
+// with ephemeral znodes, because a lease ends before its session's deadline. The wait blocks the server's thread, so no
+// client can renew its lease meanwhile.
 bool server::impl::wait_out_leases() {
   const time_point start = listener->now().now;
   time_point end = start;
@@ -260,8 +262,8 @@ errc server::may_do_all(std::string_view authorization, std::string_view address
     const processor& core = impl_->core;
     const auto who = authenticate(scheme, credentials, address, core.options().super_digest);
     if (!who || who->empty()) return errc::auth_failed;
-    // The root's ACL is ignored, because any client can add itself to the ACL of a new root. Only the superuser passes
-    // this ACL, which grants nothing.
+    // Only the superuser is allowed, so this checks against an ACL that grants nothing. The root's ACL is not used, because
+    // on a new server any client can add itself to that ACL.
     return permits({{0, "world", "anyone"}}, perms::all, *who) ? errc::ok : errc::no_auth;
   });
 }

@@ -104,9 +104,9 @@ struct server::impl {
   }
 
   result<std::int64_t> restore(std::string_view snapshot, bool after_leases);
-  // On the server's thread. Returns false if the server is stopped in the meantime.
+  // Blocks the server's thread until all leases have ended. Returns false if the server is stopped in the meantime.
   bool wait_out_leases();
-  // After the server's thread has ended. Saves a snapshot if the files no longer hold the whole state.
+  // Call it after the server's thread has ended. It saves a snapshot if the files no longer hold the whole state.
   void stop_disk();
 
   // Runs on the server's thread. Closes all connections, because any further reply could report a write that is lost.

@@ -95,7 +95,7 @@ json last_snapshot(const admin_request& of) {
 
 // ---- connections and sessions ---------------------------------------------------------------------------------------
 
-/// Many JSON parsers round a 64-bit number, so each field with session IDs has a twin with hexadecimal strings.
+/// Many JSON parsers round 64-bit numbers, so the commands also report each session ID as a hexadecimal string.
 using detail::hex;
 
 json connection_basics(const connection& one) {

@@ -21,7 +21,7 @@ namespace {
 constexpr std::string_view known_words[] = {"ruok", "isro", "srvr", "stat", "cons", "conf", "mntr", "envi", "dump",
                                             "wchs", "wchc", "wchp", "dirs", "crst", "srst", "gtmk", "stmk"};
 
-// The average latency is printed as an integer too, because go-zookeeper cannot parse a fraction.
+// Unlike Apache, this prints the average latency as an integer, because go-zookeeper cannot parse a fraction.
 std::string common(const processor& server) {
   std::string text;
   const timing& latency = server.statistics().latency;

@@ -38,7 +38,7 @@ struct server_facts {
 /// True for ZooKeeper's four-letter commands. Any other four bytes at the start of a connection are a frame length.
 [[nodiscard]] bool is_four_letter_word(std::string_view word) noexcept;
 
-/// Replaces an asterisk with all commands except the revealing ones.
+/// Replaces "*" with all commands except `revealing_words`, which show znode paths or session IDs.
 [[nodiscard]] std::vector<std::string> without_revealing_wildcard(std::vector<std::string> words);
 
 /// The whitelist of four-letter commands. srvr is always allowed, and "*" allows all commands.

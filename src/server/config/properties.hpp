@@ -27,7 +27,8 @@ struct properties {
   std::optional<fault> bad;
 };
 
-/// Java keeps the white space at the end of a value and any that is escaped. ZooKeeper then trims keys and values.
+/// Whether to trim keys and values. Java's parser keeps trailing and escaped white space, and ZooKeeper trims it
+/// afterwards.
 enum class property_spaces { trimmed, kept };
 
 /// Parses text as java.util.Properties does. A line is `key=value`, `key: value` or `key value`, or a comment that

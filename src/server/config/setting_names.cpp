@@ -160,7 +160,8 @@ bool is_about_members(std::string_view key, std::string_view value) noexcept {
 
 bool is_unneeded(std::string_view key) noexcept {
   key = without_java_prefix(key);
-  // Only values that change nothing get here. See refusal_of and is_about_members.
+  // These keys are harmless here: the caller has already handled their other values with refusal_of() and
+  // is_about_members().
   if (key == "standaloneEnabled" || key == "peerType") return true;
   return has(unneeded, key) || has_family(unneeded_families, key) || has(ensemble_keys, key) || has(tls_keys, key) ||
          has(client_auth_keys, key);

@@ -140,7 +140,9 @@ std::string read_words(settings& into, text value) {
 }
 
 written write_words(const settings& from) {
-  if (from.server.require_sasl && !from.words_named) return {};  // An explicit "*" would allow more commands.
+  // With SASL required, the default list is not written. An explicit "*" would also allow the commands that reveal
+  // sessions.
+  if (from.server.require_sasl && !from.words_named) return {};
   std::string joined;
   for (const std::string& word : from.server.four_letter_words) joined.append(joined.empty() ? "" : ", ").append(word);
   return joined;

@@ -41,7 +41,7 @@ struct setting_rule {
 inline constexpr std::string_view no_ensemble =
     "this server runs standalone only; for an ensemble, use Apache ZooKeeper";
 
-/// Returns why an Apache key can be neither supported nor ignored, or "" if there is no such objection.
+/// Returns an error message if this server does not support an Apache setting and must not ignore it. Otherwise returns "".
 [[nodiscard]] std::string refusal_of(std::string_view key, std::string_view value);
 
 /// Whether the key configures an ensemble and has no effect if the ensemble has one server.

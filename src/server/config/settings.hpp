@@ -34,7 +34,8 @@ struct secure_settings {
   std::string trust_type = {};
   client_certificates certificates = client_certificates::demanded;
   bool revocation = false;  ///< Whether revoked certificates must be rejected.
-  // The server cannot apply these. They are kept so that it can refuse to run TLS without a requested restriction.
+  // The server does not support the following settings. They are stored so that it can refuse to start TLS if one of them
+  // asks for a restriction that it cannot enforce.
   std::string cipher_suites = {};
   std::string protocol = {};
   std::string enabled_protocols = {};

@@ -147,7 +147,8 @@ fault_gate::outcome fault_gate::carry_out(const fault_rules::decision& what, con
       drop_reply(start, from, handshake);
       return close(from);
     case fault_action::expire_session:
-      // This also closes the session's connection, which may be this one. A handshake then gets its normal reply.
+      // Expiry also closes the session's connection, which may be `from`. If the frame is a handshake, it is then answered
+      // as for any expired session.
       server_.expire(handshake ? handshake_subject(frame).session_id : of->id, at);
       return pass(from, frame, at);
     case fault_action::refuse_session: refuse(from, frame, at); return outcome::closing;
@@ -165,8 +166,9 @@ fault_gate::outcome fault_gate::close(connection_id which) {
   return outcome::closing;
 }
 
-// Returns the offset of the reply in an output that was `start` bytes long before the request. The reply follows the
-// watch events that the request caused. Returns the end of the output if there is no reply.
+// Returns the offset of a request's reply in the connection's output, or the end of the output if there is no reply.
+// `start` is the output's size before the request. Watch events that the request has caused come before the reply, and are
+// skipped.
 std::size_t fault_gate::reply_behind(std::size_t start, connection_id of, bool handshake) {
   const std::string& output = server_.output(of);
   std::size_t at = std::min(start, output.size());
@@ -187,8 +189,8 @@ void fault_gate::drop_reply(std::size_t start, connection_id of, bool handshake)
   output.erase(at, wire::frame_length_bytes + wire::load_big_endian<std::uint32_t>(&output[at]));
 }
 
-// Clears the handshake's password. A wrong password gets the same reply as an expired session, and does not
-// harm the session.
+// Rejects a handshake by passing it on with an empty password. The processor answers a wrong password as it answers an
+// expired session, but leaves the session alive.
 void fault_gate::refuse(connection_id from, std::string_view handshake, instant at) {
   std::optional<wire::connect_request> asked = wire::decode_connect_request(handshake);
   if (asked) asked->password = {};

@@ -41,7 +41,8 @@ errc settle(create_mode& mode, const wire::create_request& request, bool in_mult
   if (wants_ttl && ttl == ttl_nodes::disabled) return errc::unimplemented;
   if (wants_ttl && (request.ttl_ms < 1 || request.ttl_ms > largest_ttl_ms)) return errc::bad_arguments;
   if (in_multi) return errc::ok;
-  // Apache accepts a createTTL with a non-TTL mode if the TTL is negative, and then crashes when it replays its log.
+  // Rejects a createTTL with a non-TTL mode. Apache accepts it if the TTL is negative, but then crashes when it replays its
+  // log.
   if (request.type == wire::opcode::create_ttl) return wants_ttl ? errc::ok : errc::bad_arguments;
   if (request.type == wire::opcode::create_container) {
     mode.kind = node_kind::container;
@@ -51,7 +52,8 @@ errc settle(create_mode& mode, const wire::create_request& request, bool in_mult
   return errc::ok;
 }
 
-// Apache logs a create2 inside a multi as a create, and 3.8 cannot read anything else back.
+// Returns the type under which a create is logged. Inside a multi, a create2 is logged as a create, as in Apache, because
+// Apache 3.8 cannot read a create2 record there.
 wire::opcode record_type(node_kind kind, wire::opcode asked, bool in_multi) noexcept {
   switch (kind) {
     case node_kind::container: return wire::opcode::create_container;

@@ -26,7 +26,8 @@ enum class ttl_nodes { enabled, disabled };
 /// Whether writes beyond the hard limits of a quota fail.
 enum class quota_limits { ignored, enforced };
 
-/// For simulations: returns the number of an ephemeral sequential znode, given its parent and the parent's creations so far.
+/// Lets a simulation choose the sequence number of an ephemeral sequential znode. `creations` is the number of children
+/// that have been created under `parent` so far.
 using sequence_numbering = std::function<std::int32_t(std::string_view parent, std::int32_t creations)>;
 
 /// Checks writes against the state, in the same order as Apache, and turns them into records. It changes nothing.

@@ -230,10 +230,11 @@ duration processor::negotiated(std::int32_t timeout_ms) const noexcept {
 void processor::handle_connect(connection& who, std::string_view frame, instant at) {
   const std::optional<wire::connect_request> asked = wire::decode_connect_request(frame);
   if (lags_) who.sees = &behind_->seen();
-  // A client that has seen a newer zxid than this server is rejected below, because it would see time run backwards.
   if (!asked) return give_up(who, "malformed handshake");
   ++statistics_.handshakes;
-  // A lock holder from before a restart must learn at once that its session is gone, because its lock is free again.
+  // Detects a session that this server has lost in a restart without a data directory. Its client is told at once that the
+  // session has expired, because its locks are free again. Any other client that has seen a newer zxid than this server is
+  // disconnected, because it would see time run backwards.
   const bool is_forgotten = options_.forgets_at_restart && asked->session_id != 0 &&
                             asked->last_zxid_seen > state_.last_zxid() && sessions_.find(asked->session_id) == nullptr;
   if (!profile_.keeper && !is_forgotten && asked->last_zxid_seen > who.sees->state.last_zxid()) {
@@ -297,8 +298,8 @@ void processor::attach(connection& who, session& to, instant) {
 
 void processor::end_session(session_id which, std::int32_t cxid, instant at) {
   close_session_record record;
-  // A journal record has a size limit. Ephemeral znodes that do not fit are still deleted, because the
-  // session owns them.
+  // Lists the session's ephemeral znodes in the record, up to the size limit of the log. Znodes that do not fit are deleted
+  // too, because applying the record deletes all znodes that the session owns.
   std::size_t bytes = 0;
   for (const auto& [zxid, one] : state_.nodes().ephemerals_of(which)) {
     bytes += one->path.size() + sizeof(std::int32_t);
@@ -316,7 +317,8 @@ void processor::end_session(session_id which, std::int32_t cxid, instant at) {
 bool processor::expire(session_id which, instant at) {
   const session* found = sessions_.find(which);
   if (found == nullptr) return false;
-  // Close the connection silently, before the deletions could trigger its own watches.
+  // Closes the session's connection first, so that its client gets no watch events for the deletion of its own ephemeral
+  // znodes.
   if (connection* carrier = find(found->connection)) close(*carrier);
   end_session(which, 0, at);
   ++statistics_.expired_sessions;

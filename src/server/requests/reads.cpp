@@ -218,7 +218,7 @@ void processor::multi_read(call& of) {
     reply_frame reply(*this, of, bad ? errc::marshalling_error : errc::ok);
     const multi_reader read(of.from.sees->state, of.from.who, reply.body(), profile_.keeper);
     for (auto operation = all.begin(); operation != end; ++operation) {
-      // A small request can name a large znode many times.
+      // Stops at the output limit, because a small request can ask for a large znode many times.
       if (of.from.output.size() > options_.max_output_bytes) break;
       std::visit(read, *operation);
     }

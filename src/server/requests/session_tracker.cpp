@@ -44,7 +44,8 @@ void session_tracker::remove(session_id id) { sessions_.erase(id); }
 void session_tracker::set_timeout(session& which, duration timeout, time_point now) {
   which.timeout = timeout;
   touch(which, now);
-  // A later deadline is noticed when the old bucket is due. An earlier deadline needs an earlier bucket.
+  // Moves the session only if its deadline is now in an earlier bucket. If the deadline is later, take_expired() moves the
+  // session when its old bucket becomes due.
   if (bucket_of(which.deadline) < which.bucket_) schedule(which);
 }
 
@@ -78,7 +79,8 @@ std::optional<time_point> session_tracker::next_check() const noexcept {
   return time_point(tick_ * buckets_.begin()->first);
 }
 
-// java.util.Random, seeded with the id and Apache's constant: 16 bytes, low byte of each int first.
+// Reproduces Apache's password: 16 bytes from java.util.Random, seeded with the session ID and Apache's constant. Each
+// generated int supplies four bytes, low byte first.
 session_password password_of(session_id id) noexcept {
   constexpr std::uint64_t super_secret = 0xB3415C00;
   constexpr std::uint64_t multiplier = 0x5DEECE66D;

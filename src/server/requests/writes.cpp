@@ -58,7 +58,7 @@ struct growth {
 
 }  // namespace
 
-// A record above the size limit could not be read back.
+// Whether the transaction's log record is within the size limit. A larger record could not be read back.
 bool processor::fits_journal(const call& of, const transaction& what) const {
   if (log_ == nullptr && behind_ == nullptr) return true;
   if (of.frame_bytes + std::visit(growth{}, what.record) <= largest_record_bytes) return true;

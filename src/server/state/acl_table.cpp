@@ -5,7 +5,7 @@
 namespace zkr::backend {
 
 const acl_list& missing_acl() {
-  static const auto* const list = new acl_list{{0, "missing", ""}};  // A server may run during exit.
+  static const auto* const list = new acl_list{{0, "missing", ""}};  // Never freed: a server may run during exit.
   return *list;
 }
 

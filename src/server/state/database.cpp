@@ -44,7 +44,8 @@ class database::applier {
     if (parent == nullptr) return {errc::no_node, {}};
     node* const present = into_.nodes_.find(record.path);
     const bool exists = present != nullptr;
-    // If the snapshot already has the znode, only a plain create (type 1) still updates the parent.
+    // The znode can exist already when a log is replayed over a fuzzy snapshot. As in Apache, only a plain create (record
+    // type 1) then updates the parent's count of creations.
     if (!exists || record.type == wire::opcode::create) count_creation(*parent, record.parent_creations);
     if (exists) {
       if (into_.acl_of(*present) == missing_acl()) guard(*present, record.acl);
@@ -136,7 +137,8 @@ class database::applier {
     if (into_.removal_sets_pzxid_) parent->pzxid = std::max(parent->pzxid, header_.zxid);
     node* found = into_.nodes_.find(path);
     if (found == nullptr || is_builtin(found->path)) return errc::no_node;
-    // The znode has children only if Apache's snapshot holds a later znode of this name. The log creates them all again.
+    // Deletes any children first. Children exist only during a replay, if Apache's fuzzy snapshot holds a later znode with
+    // this path. Later transactions in the log create that znode and its children again.
     while (found->first_child != nullptr) {
       const node* leaf = found;
       while (leaf->first_child != nullptr) leaf = leaf->first_child;

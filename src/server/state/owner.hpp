@@ -16,7 +16,8 @@ inline constexpr std::uint64_t ttl_marker = 0xff00'0000'0000'0000;
   return static_cast<std::int64_t>(ttl_marker | static_cast<std::uint64_t>(ttl_ms));
 }
 
-/// The sessions of an Apache server with the ID 255 look like TTLs, so the caller states whether `owner` is a known session.
+/// Returns the kind of znode that an ephemeralOwner value stands for. The session IDs of an Apache server with the ID 255
+/// have the same top byte as an encoded TTL, so the caller states whether `owner` is a known session.
 [[nodiscard]] constexpr node_kind kind_of(std::int64_t owner, bool is_session) noexcept {
   if (owner == 0) return node_kind::persistent;
   if (owner == container_owner) return node_kind::container;

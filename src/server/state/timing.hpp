@@ -54,8 +54,8 @@ class histogram {
   std::array<std::uint64_t, bounds.size() + 1> counts_{};
 };
 
-/// The requests of one connection whose replies have not been sent. The replies are sent together, so one clock read
-/// measures them all: the first and the last exactly, and the others by their average.
+/// The arrival times of one connection's requests whose replies have not been sent. The replies are sent together, so one
+/// clock reading gives the exact latency of the first and the last request, and the average latency of all.
 struct unanswered {
   std::uint32_t count = 0;
   time_point first;

@@ -34,7 +34,8 @@ stat_t client_stat(const node& of) noexcept {
   stat.ctime = of.ctime;
   stat.mtime = of.mtime;
   stat.version = of.version;
-  // cversion counts creations and deletions, and each former child had one of each. It wraps around like Java's int.
+  // cversion counts creations and deletions of children. The deletions are `creations - num_children`. The sum wraps around
+  // like Java's int.
   stat.cversion = static_cast<std::int32_t>(2U * static_cast<std::uint32_t>(of.creations) -
                                             static_cast<std::uint32_t>(of.num_children));
   stat.aversion = of.aversion;

@@ -14,8 +14,8 @@ namespace zkr::backend {
 [[nodiscard]] std::uint64_t digest_of(const node& one);
 /// The sum over all nodes, modulo 2^64 (version 2 of the digest).
 [[nodiscard]] std::uint64_t digest_of(const tree& nodes);
-/// Whether Apache can have computed this digest. It encodes paths in Java's default character set, which is ASCII if there is
-/// no locale.
+/// Whether `digest` matches the tree, with its paths encoded in either UTF-8 or ASCII. Apache uses Java's default character
+/// set for the digest, which is ASCII if no locale is set.
 [[nodiscard]] bool has_digest(const tree& nodes, std::uint64_t digest);
 inline constexpr std::int32_t digest_version = 2;
 

@@ -99,7 +99,7 @@ result<std::vector<data_file>> data_folder::list(const std::string& directory, s
   for (const std::string& name : *names) {
     const auto path = fmt::format("{}/{}", directory, name);
     if (const auto zxid = zxid_in(name, kind)) {
-      // A copy beside its log, such as log.1.bak, would replay the same transactions.
+      // Skips a copy such as log.1.bak if log.1 exists too, because the same transactions would be replayed twice.
       const auto plain = name_of(kind, *zxid);
       const bool is_copy = kind == "log" && name != plain && std::ranges::binary_search(*names, plain);
       if (!is_copy) found.push_back({*zxid, path});

@@ -34,12 +34,14 @@ class data_folder {
   /// The lock file. Apache ZooKeeper does not use it.
   [[nodiscard]] std::string lock_path() const;
 
-  /// The log marker is an empty file beside the snapshots. It says that a log reaches the newest snapshot, so that a
-  /// server can tell missing logs from logs that were never written.
+  /// The log marker is an empty file beside the snapshots. It records that the transaction logs extend at least to the
+  /// newest snapshot's zxid. A starting server can thus distinguish logs that are missing from logs that were never
+  /// written.
   static constexpr std::string_view log_marker_name = "zkrecipes-has-logs";
   [[nodiscard]] std::string log_marker_path() const;
   [[nodiscard]] bool has_log_marker() const;
-  /// A failure, as on a full disk, must not stop the server. It only postpones the protection until the next call.
+  /// Creates the log marker. Errors are ignored, so that a full disk does not stop the server. Missing logs then go
+  /// undetected until a later call succeeds.
   void write_log_marker() const;
   result<void> remove_log_marker() const;
 

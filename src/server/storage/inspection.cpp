@@ -93,7 +93,7 @@ result<std::vector<file_report>> visit_log(const data_folder& folder, visitor vi
       held.clear();
     }
   }
-  // A starting server sets aside trailing logs without a header, so the log before them counts as the last.
+  // Finds the log that counts as the last. A starting server sets aside any logs at the end whose header is incomplete.
   auto last = logs.size();
   while (last > 1 && logs[last - 1].bytes < log_header_bytes) --last;
   for (std::size_t i = 0; i < logs.size(); ++i) {
@@ -145,7 +145,8 @@ result<folder_report> inspect(const data_folder& folder, const writer_probe& may
   return report;
 }
 
-// A running server creates and purges files during a load, so a load with any finding is repeated if the names have changed.
+// A running server may create and purge files during the load, which can look like damage. A load that reports any problem
+// is therefore repeated if the directory's file names have changed meanwhile.
 result<recovered> preview_recovery(const data_folder& folder, database& into, load_options options) {
   constexpr int most_attempts = 20;
   options.at_ends = load_options::ends::dry_run;
@@ -161,7 +162,8 @@ result<recovered> preview_recovery(const data_folder& folder, database& into, lo
     auto found = load(folder, into, options);
     const bool is_plain = found && found->notes.empty() && !found->incomplete_until;
     if (is_plain || attempt == most_attempts) return found;
-    // A follower can apply a transaction before it has logged it.
+    // Also retries if the snapshot is ahead of a running server's logs. A follower can apply a transaction before it has
+    // logged it, so the logs may catch up soon.
     const bool lags = found && found->incomplete_until && options.may_be_written && options.may_be_written();
     if (!lags && before == list_names()) return found;
   }

@@ -80,7 +80,8 @@ result<std::optional<std::string_view>> log_reader::next() {
   return std::optional(payload);
 }
 
-// A running server writes from front to back. So if a later entry exists, a second read finds this entry complete.
+// If the tail is not clean, the unreadable entry is read again, because a running server may have been writing it. A server
+// writes from front to back, so once a later entry exists, the second read finds this entry complete.
 result<log_tail> log_reader::tail() {
   for (bool is_repeated = false;; is_repeated = true) {
     auto found = examine_tail(from_, offset_);

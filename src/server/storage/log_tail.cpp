@@ -16,7 +16,8 @@ constexpr std::size_t sector_bytes = 512;  // the smallest unit that a disk writ
 constexpr std::size_t payload_header_bytes = 32;
 constexpr std::uint32_t adler_modulus = 65521;
 
-/// The two sums of Adler-32, which begins with 1 and 0.
+/// The two halves of Adler-32: the sum of the bytes, and the sum of those running sums. Adler-32 itself starts them at 1
+/// and 0.
 struct adler_sums {
   std::uint32_t plain = 0;
   std::uint32_t of_plain = 0;
@@ -71,7 +72,8 @@ bool has_entry(std::string_view bytes) {
     if (head.checksum == 0 || head.checksum >> 32U != 0 || head.length < payload_header_bytes) continue;
     const std::size_t start = at + entry_head_bytes;
     if (start + head.length >= bytes.size() || bytes[start + head.length] != entry_end_byte) continue;
-    // Only crafted data gets here often. The prefix sums keep such data from making the search quadratic.
+    // Crafted data can contain many plausible entries. Prefix sums make each checksum take constant time, so the search
+    // stays linear.
     if (!sums) sums.emplace(bytes);
     if (sums->of(start, head.length) == head.checksum) return true;
   }
@@ -125,8 +127,10 @@ class remainder {
     return false;
   }
 
-  /// Whether the checksum mismatch can come from unwritten bytes, which appear as zeros at the end of a sector. Most
-  /// intact payloads also have a few such zeros. The differences in the two sums show how much is missing, and where.
+  /// Whether the payload could have the checksum `wanted` if the zeros at the ends of its sectors were bytes that a crash
+  /// left unwritten. Zeros alone prove nothing, because most intact payloads have a few there. The function therefore
+  /// subtracts the actual Adler-32 checksum from `wanted`. The low halves give the sum of the missing bytes, and the high
+  /// halves show their position. Both must fit the zeros.
   [[nodiscard]] bool is_explained_by_holes(std::string_view payload, std::uint32_t wanted) const {
     std::uint64_t zeros = 0;
     std::size_t first = payload.size();
@@ -146,7 +150,8 @@ class remainder {
     const std::uint64_t plain = ((wanted & 0xFFFFU) + adler_modulus - (found & 0xFFFFU)) % adler_modulus;
     const std::uint64_t weighted = ((wanted >> 16U) + adler_modulus - (found >> 16U)) % adler_modulus;
     if (plain == 0 || plain > most) return false;
-    // A byte counts in the second sum once for itself and once for each later byte.
+    // Adler-32's high half counts a byte once for itself and once for each later byte. The positions `first` and `last` of
+    // the zeros therefore give bounds for `weighted`.
     const std::uint64_t least = plain * (payload.size() - last) % adler_modulus;
     return (weighted + adler_modulus - least) % adler_modulus <= plain * (last - first);
   }
@@ -179,7 +184,8 @@ result<log_tail> examine_tail(file& of, std::uint64_t offset) {
   if (!end) return end.error();
   const auto used = static_cast<std::size_t>(*end - offset);
   if (used == 0) return log_tail{log_tail::kind::clean, "", offset};
-  // If more entries follow, the first piece usually shows one. Otherwise the rest may be a single entry of any size.
+  // Searches for a later entry, first in 4 MiB only, which usually finds one if there is any. Otherwise it reads all the
+  // rest, because the unreadable entry can have any size.
   constexpr std::size_t first_piece = std::size_t{4} << 20U;
   for (std::size_t look = std::min(first_piece, used);; look = used) {
     const auto bytes = of.read(offset, look);

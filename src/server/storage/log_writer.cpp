@@ -16,8 +16,9 @@ result<void> log_writer::append(std::string_view entries, std::int64_t first) {
     file_ = *std::move(made);
     size_ = log_header_bytes;
   }
-  // Check the file before and after the write. Writing to a truncated file would hide the truncation behind a hole, and only
-  // a write reveals that a copy has replaced the file.
+  // Checks the size of the file at `path_` before and after the write. The first check detects a truncation, which the
+  // write would hide by extending the file again. The second detects that a copy has replaced the file, because the copy
+  // does not grow.
   if (auto failed = check_size(); !failed) return failed;
   if (auto failed = file_->write(size_, entries); !failed) return failed;
   size_ += entries.size();

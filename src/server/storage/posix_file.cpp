@@ -166,7 +166,8 @@ class posix_file_system final : public file_system {
 
   result<std::unique_ptr<folder_lock>> lock(const std::string& path) override {
     const error in_use(errc::io_error, "lock", path, "another server is using this directory");
-    // The lock on the directory outlasts a deletion of the file. NFS cannot lock a directory, so other errors are ignored.
+    // Locks the directory as well as the lock file, because the directory stays locked if the file is deleted. NFS cannot
+    // lock a directory, so every error except a conflict is ignored for that lock.
     const std::string parent = path.substr(0, path.rfind('/') + 1) + ".";
     auto directory = local_descriptor::from([&] { return ::open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC); });
     if (directory && ::flock(directory.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) return in_use;

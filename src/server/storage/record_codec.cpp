@@ -203,7 +203,7 @@ std::optional<decoded_payload> decode_payload(std::string_view payload) {
   std::optional<transaction_record> record = read_record(from, type);
   if (!record || !from.ok()) return std::nullopt;
   decoded.what.record = *std::move(record);
-  // A shorter remainder is not a digest.
+  // The optional digest takes 12 bytes: its version and its value.
   if (from.remaining() >= 12 && from.int32() == digest_version) {
     decoded.digest = static_cast<std::uint64_t>(from.int64());
   }

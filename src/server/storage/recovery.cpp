@@ -52,7 +52,8 @@ class loader {
     while (true) {
       if (auto failed = load_snapshot(*snapshots); !failed) return std::move(failed).error();
       report_.lacked_acls = !node_without_acl(into_).empty();
-      // A running server may have started another log meanwhile, and the snapshot may hold some of that log's transactions.
+      // Lists the logs again, because a running server may have started a new log while the snapshot was loaded. The
+      // snapshot may hold some transactions of that new log.
       logs = from_.list_logs();
       if (!logs) return logs.error();
       if (auto failed = replay(*logs); !failed) return std::move(failed).error();
@@ -103,7 +104,8 @@ class loader {
     return error(errc::io_error, "open", from_.snapshots(), "no snapshot is old enough");
   }
 
-  // No log records a restore, so an older snapshot can replace a damaged one only if the logs reach the damaged one's zxid.
+  // Fails if a damaged snapshot was skipped, and the older snapshot and the logs do not reach its zxid. The damaged
+  // snapshot may come from a restore, which no log records, so its data would be lost.
   result<void> check_skipped() const {
     if (!skipped_ || options_.exactly || into_.last_zxid() >= skipped_->zxid) return {};
     return error(
@@ -113,7 +115,9 @@ class loader {
                     into_.last_zxid()));
   }
 
-  // The date in a name such as snapshot.20261220 reads as a zxid, so that an old copy would hide all later transactions.
+  // Fails if the zxid in the snapshot's name is later than its content. For example, the date in a copy named
+  // snapshot.20261220 is read as a zxid. The server would take that old copy for the newest snapshot, and skip the later
+  // transactions.
   result<void> check_name() const {
     const bool is_later_than_all =
         recorded_ && *recorded_ < reached_by_others_ && reached_by_others_ < report_.snapshot_zxid;
@@ -169,7 +173,8 @@ class loader {
     reached_by_others_ = std::max(reached_by_others_, zxid);
     report_.logged_until = zxid;
     if (recorded_ && *recorded_ < zxid && zxid < report_.snapshot_zxid) {
-      // Apache may have recorded 0 in a later snapshot, if no client has ever changed a znode.
+      // The snapshot seems to lack this transaction, although its name includes it. But a recorded zxid of 0 proves that
+      // only if the transaction changes znodes, because Apache may record 0 until a client changes a znode.
       lacks_logged_ = lacks_logged_ || *recorded_ != 0 || changes_znodes(decoded->what.record);
     }
     if (zxid <= report_.snapshot_zxid) return {};
@@ -216,8 +221,8 @@ class loader {
     return {};
   }
 
-  // The error must not advise changing the directory: the log can hold later transactions, and a server may be writing to
-  // it.
+  // Returns the advice for the error about a damaged last log. It must not tell the operator to change the directory,
+  // because the log can hold later transactions, and a server may be writing to it.
   std::string recovery_advice() const {
     if (may_be_written()) {
       return "; a server may be using this directory, and its memory may hold the only intact copy; change no "
@@ -280,7 +285,8 @@ class loader {
   std::optional<data_file> skipped_;      // The newest snapshot that could not be loaded.
   std::optional<std::int64_t> recorded_;  // The zxid that the loaded snapshot records. See snapshot_age.
   std::int64_t reached_by_others_ = 0;    // The last transaction of the logs and of the older snapshots.
-  bool lacks_logged_ = false;             // A logged transaction is later than the snapshot, but earlier than its name.
+  // A log has a transaction whose zxid is after the snapshot's content, but before the zxid in the snapshot's name.
+  bool lacks_logged_ = false;
 };
 
 }  // namespace
@@ -303,12 +309,13 @@ bool may_lack_logs(const data_folder& in) {
   const auto count_files = [&in](const std::string& directory) {
     return in.files().list(directory).value_or(std::vector<std::string>()).size();
   };
-  // A restore and a downloaded snapshot give a single file, which is complete without a log.
-  // A new server starts with snapshot.0.
+  // A directory that was filled by a restore or a download has a single snapshot, and needs no log. Any further file shows
+  // that a server has used the directory. So does snapshot.0, which a new server writes.
   if (snapshots->front().zxid == 0 || count_files(in.snapshots()) > 1) return true;
   if (in.logs() != in.snapshots() && count_files(in.logs()) > 0) return true;
-  // A standalone Apache server adds no file to a restored directory. When it starts, it replaces the snapshot with one that
-  // has the same name, but does not record its zxid. A download from a server that is idle since its start looks the same.
+  // A standalone Apache server may have used the directory without adding a file: at startup, it rewrites the snapshot
+  // under the same name, without recording a zxid in it. A missing zxid therefore counts as a sign of use, although a
+  // snapshot that was downloaded from a server with no writes since its start has none either.
   database state;
   const auto age = load_snapshot_file(in, snapshots->front(), state);
   return age && age->recorded.value_or(0) == 0;

@@ -33,7 +33,8 @@ struct recovered {
   /// Returns a warning if `incomplete_until` or `contradicts_digest` is set, and otherwise "".
   [[nodiscard]] std::string warning() const;
   [[nodiscard]] bool logs_reach_snapshot() const noexcept { return logged_until >= snapshot_zxid; }
-  /// Whether there are logs, but they end before the snapshot. An election leaves a snapshot that no log has to reach.
+  /// Whether there are logs, but they end before the snapshot's zxid. It is false for the snapshot that a leader election
+  /// leaves, because that snapshot is named after the first zxid of an epoch, which no log contains.
   [[nodiscard]] bool logs_end_early() const noexcept;
 };
 
@@ -74,9 +75,9 @@ result<void> check_servable(const data_folder& in, const recovered& loaded, cons
 result<snapshot_age> load_snapshot_file(const data_folder& from, const data_file& which, database& into,
                                         bool* ends_early = nullptr);
 
-/// Whether a server has used the directory, but it has no log. Either that server has had no write, or its logs are
-/// in another directory. It is also true if the files cannot show whether a server has used them. The lock file counts as a
-/// sign of use, so a server must ask before it takes the lock.
+/// Whether the directory has no transaction log although a server has used it, or may have used it. Either that server has
+/// had no writes, or its logs are in another directory. The lock file counts as a sign of use, so a server must call this
+/// function before it takes the lock.
 [[nodiscard]] bool may_lack_logs(const data_folder& in);
 
 /// Returns the path of a znode whose ACL was in none of the loaded files, or "" if there is none.

@@ -18,8 +18,8 @@ result<recovered> load_exactly(const data_folder& from, std::int64_t zxid, datab
   return preview_recovery(from, into, options);
 }
 
-// Returns the earliest zxid that can be restored. That is the last transaction of which the oldest usable snapshot
-// holds a part.
+// Returns the earliest zxid that can be restored. A fuzzy snapshot also holds changes from after the zxid in its name, so
+// the result is the zxid of the latest change in the oldest usable snapshot.
 std::optional<std::int64_t> earliest_moment(const data_folder& from, const std::vector<data_file>& snapshots) {
   for (const data_file& one : snapshots) {
     const auto opened = from.files().open(one.path, open_mode::read);

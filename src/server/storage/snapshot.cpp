@@ -16,7 +16,7 @@ constexpr std::int32_t format_version = 2;
 constexpr std::string_view gzip_suffix = ".gz";
 constexpr std::string_view snappy_suffix = ".snappy";
 constexpr std::size_t piece_bytes = std::size_t{1} << 20U;
-// Like the list of znodes, a seal ends with the string "/".
+// A seal is the checksum that ends a section of a snapshot. It is followed by the string "/", as is the list of znodes.
 constexpr std::string_view seal_end("\0\0\0\1/", 5);
 
 bool ends_with(std::string_view text, std::string_view end) noexcept {
@@ -224,7 +224,8 @@ result<snapshot_age> read_snapshot(file& from, const std::string& path, std::int
   into.restore_zxid(zxid);
   into.finish_restoring();
   const std::int64_t newest = newest_in(into.nodes());
-  // Apache also records 0 if it has applied no transaction since it loaded its znodes.
+  // Treats a recorded zxid of 0 as unknown unless the snapshot is empty. Apache records 0 whenever it has applied no
+  // transaction since it loaded its znodes.
   if (recorded == 0 && (newest != 0 || !into.sessions().empty())) recorded.reset();
   return snapshot_age{.until = std::max({zxid, recorded.value_or(0), newest}), .recorded = recorded};
 }

@@ -18,8 +18,8 @@ result<bool> looks_complete(file& from, const std::string& path);
 
 /// What a snapshot's content says about its age.
 struct snapshot_age {
-  /// The last transaction of which the snapshot holds a part, but at least the zxid in its name. Apache writes a
-  /// snapshot while clients keep writing.
+  /// The zxid of the latest change in the snapshot, or the zxid in its name if that is later. The content can be newer than
+  /// the name, because Apache writes a snapshot while clients keep writing.
   std::int64_t until = 0;
   /// The server's last transaction when it finished the snapshot. Apache does not always record it.
   std::optional<std::int64_t> recorded;

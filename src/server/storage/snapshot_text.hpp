@@ -11,8 +11,8 @@ namespace zkr::backend {
 
 [[nodiscard]] std::string snapshot_text(const database& state);
 
-/// Reads a snapshot, optionally gzip-compressed, from `snapshot_text` or from a server. `into` must be new. Its zxid
-/// becomes that of the last transaction of which the snapshot holds a part.
+/// Reads a snapshot, optionally gzip-compressed, from `snapshot_text` or from a server. `into` must be new. Its last zxid
+/// becomes that of the latest change in the snapshot.
 ///
 /// Fails with invalid_argument if the data is not a snapshot, is damaged, or was taken under load and lacks an ACL.
 result<void> read_snapshot_text(std::string_view text, database& into);

@@ -9,7 +9,9 @@
 namespace zkr::backend {
 namespace {
 
-// The first kind of file keeps a server from starting. A server only warns of the second kind, which release 0.2 writes.
+// The prefixes of a snapshot that a server has saved because its data files were changed while it ran. With an "undecided"
+// file, the next server refuses to start until the operator chooses the data to keep. Release 0.2 writes a "saved" file
+// instead, which only causes a warning.
 constexpr std::string_view undecided_prefix = "zkrecipes-undecided.";
 constexpr std::string_view saved_prefix = "zkrecipes-saved.";
 

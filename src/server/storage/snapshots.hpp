@@ -16,8 +16,9 @@ result<void> save_snapshot(const data_folder& to, const database& state);
 /// Writes a snapshot of this state under an unused name that no server loads, and returns its path.
 result<std::string> save_snapshot_aside(const data_folder& to, const database& state);
 
-/// Fails if the directory has a file from `save_snapshot_aside`. The error gives the commands with which the operator
-/// chooses between that file and the others. Otherwise, returns a warning for each snapshot that release 0.2 has set aside.
+/// Fails if the directory has a snapshot that `save_snapshot_aside` wrote. The error lists the commands with which the
+/// operator keeps either that snapshot or the regular files. Otherwise, the result has a warning for each such snapshot of
+/// release 0.2.
 result<std::vector<std::string>> check_snapshots_aside(const data_folder& in);
 
 /// Creates a snapshot at `zxid` from the previous snapshot and the logs since then, which must be complete. It loads

@@ -18,7 +18,8 @@ namespace {
 constexpr int rest_after_snapshot = 4;
 constexpr auto check_interval = std::chrono::seconds(1);
 
-// A store that never purges warns when it reaches either limit. One lock holder writes that many bytes in ten days.
+// A store that never purges warns when its files reach either of these limits. The lease renewals of one lock holder write
+// this many bytes in ten days.
 constexpr disk_usage smallest_pile{.snapshots = 5, .bytes = 50'000'000};
 constexpr auto pile_warning_interval = std::chrono::hours(1);
 
@@ -77,8 +78,8 @@ result<recovered> store::recover(database& into) const {
   if (loaded) {
     note = purge_before(*loaded, into);
   } else {
-    // A full disk tears the last entry, and leaves no space to repair it. A read-only load shows which files
-    // can be purged.
+    // The load may have failed because the disk is full: the last log entry is then truncated, and there is no space to
+    // repair it. Load the files read-only to find out which are obsolete, delete those files, and try again.
     if (auto failed = folder_.remove_leftovers(); !failed) return loaded;
     into = database();
     const auto foreseen = load(folder_, into, {.at_ends = load_options::ends::dry_run});
@@ -91,7 +92,8 @@ result<recovered> store::recover(database& into) const {
   return loaded;
 }
 
-// Only a snapshot that has loaded makes older files obsolete. If the state is in doubt, the operator may need them all.
+// Deletes old files only after a clean load. If logs are missing or the load has a warning, the operator may need the old
+// files to recover the data.
 std::string store::purge_before(const recovered& loaded, const database& state) const {
   if (!loaded.logs_reach_snapshot() || !loaded.warning().empty()) return {};
   const auto purged = remove_old_files(folder_, options_.snapshots_kept, loaded.snapshot_zxid);
@@ -213,7 +215,8 @@ result<void> store::restart(const database& state) {
     return failed_ || waiting_bytes_ == 0;
   };
   while (!is_idle()) std::this_thread::sleep_for(std::chrono::microseconds(100));
-  // No log reaches the new snapshot until the next write.
+  // The log marker tells the next start to expect a log for the newest snapshot. The new snapshot has no log until the next
+  // write, so remove the marker.
   const bool had_marker = folder_.has_log_marker();
   auto saved = folder_.remove_log_marker();
   if (saved) saved = save_snapshot(folder_, state);
@@ -239,11 +242,13 @@ void store::write_log() {
       if (now.count > 0 && std::exchange(roll_, false)) log_.roll();
     }
     if (now.count == 0) {
-      // A condition variable would take the lock again, and releasing it would cost a system call.
+      // The thread waits on an atomic. A condition variable would lock the mutex on wakeup, and unlocking would cost a
+      // system call.
       log_wanted_.wait(seen, std::memory_order_acquire);
       continue;
     }
-    // The log writer notices a replacement only of the file that it has open.
+    // The log writer notices if its open file is replaced. While no file is open, only the lock file can show that the
+    // directory was replaced.
     const bool starts_log = !log_.is_open();
     if (starts_log && !locks_.back()->is_in_place()) return fail(replaced_lock(folder_.logs()), true);
     if (auto failed = log_.append(now.entries, now.first); !failed) {

@@ -54,7 +54,7 @@ class store final : public journal {
 
   [[nodiscard]] const recovered& report() const noexcept { return report_; }
   [[nodiscard]] const data_folder& folder() const noexcept { return folder_; }
-  /// Whether the logs did not reach the snapshot that `open` loaded, so that later ones may be in another directory.
+  /// Whether `open` found snapshots of a server that has run, but no log. That server's logs may be in another directory.
   [[nodiscard]] bool may_lack_logs() const noexcept { return may_lack_logs_; }
 
   /// Starts the threads, which run the callbacks. `durable` is called whenever more transactions are on disk. `failed`
@@ -65,8 +65,9 @@ class store final : public journal {
   void stop() noexcept;
   /// After `stop`: returns why the files may lack acknowledged transactions, so that the caller can save them from memory.
   [[nodiscard]] std::optional<error> why_incomplete() const;
-  /// After `stop`: saves the znodes beside the files, and returns the path. No server starts there until the operator has
-  /// chosen between them. It fails if the data directory itself is gone, because its disk may have been unmounted.
+  /// After `stop`: saves `state` as an extra snapshot, and returns its path. No server starts in the directory until the
+  /// operator has chosen between that snapshot and the regular files. The call fails if the data directory itself is gone,
+  /// because its disk may have been unmounted.
   result<std::string> rescue(const database& state) const;
   /// After `stop`: lets another server use the directories.
   void unlock() noexcept { locks_.clear(); }

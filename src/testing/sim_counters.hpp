@@ -12,8 +12,9 @@ namespace zkr::testing {
 
 /// Numbers sequential znodes as Apache ZooKeeper does when a counter reaches its maximum.
 ///
-/// Apache takes the number from the parent's pending state, which includes uncommitted transactions and can overflow.
-/// The stored counter never decreases, so it stays at its maximum, and each burst of creates starts from there again.
+/// Apache takes the number from the parent's counter plus the creates that are not committed yet, and that sum can overflow
+/// into negative numbers. The stored counter stays at its maximum, so each burst of overlapping creates starts from the
+/// maximum again.
 class sim_counters {
  public:
   explicit sim_counters(std::int32_t first) noexcept : first_(first) {}
@@ -28,7 +29,7 @@ class sim_counters {
   }
 
  private:
-  /// A slow disk, so that creates overlap often.
+  /// How long a create stays uncommitted. The time is that of a slow disk, so that creates often overlap.
   static constexpr duration commit_time = std::chrono::milliseconds(300);
 
   struct overlapping_creates {

@@ -81,9 +81,9 @@ void sim_ensemble::find_master(sim_member& observer) {
 }
 
 // Makes one election attempt. The server follows a reachable leader whose history is not older than its own. Otherwise the
-// server becomes the leader if it has the best history in a quorum of looking servers. A new leader can still be replaced
-// before its first follower acknowledges it, because its voters may meanwhile follow another leader and hold the
-// transactions which that leader has committed.
+// server becomes the leader if it has the best history in a quorum of looking servers. Until a follower acknowledges the new
+// leader, the voters may still follow another leader and receive its commits. The new leader then lacks those commits, so it
+// can still be replaced.
 void sim_ensemble::try_once(sim_member& who) {
   if (has_master(who.id())) return find_master(who);
   const auto history = [](const sim_member& of) { return std::pair(of.epoch(), of.last_zxid()); };

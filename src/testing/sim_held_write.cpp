@@ -57,14 +57,16 @@ void held_write::hold(std::size_t server) {
   followed_ = ensemble_.member(server).followed();
   ensemble_.wires().stall(stalled_, followed_);
   if (!options_.steered) return;
-  // The held write is applied only if its server owns the session, so the client first sends a handshake there and abandons
-  // it. An observer needs no such handshake, because it counts as the same owner as the follower that it follows.
+  // The leader applies the held write only if the stalled server owns the session, and a handshake makes a server the owner.
+  // The client's next handshake therefore goes to the stalled server, and the one after that to a healthy server. If the
+  // stalled server is an observer, the client goes to the follower that it follows, because the leader counts both as one
+  // owner.
   process_.host().detours =
       ensemble_.has_master(server) ? std::vector{followed_} : std::vector{server, healthy_server()};
 }
 
-// Prefers a follower to the leader, because a follower can hold another write, and does not check session
-// ownership for reads.
+// Returns the server at which the client continues. A follower is better than the leader: it can hold back another write,
+// and it answers reads even while the stalled server owns the session.
 std::size_t held_write::healthy_server() const {
   for (std::size_t i = 0; i < ensemble_.size(); ++i) {
     if (i != followed_ && ensemble_.votes(i) && ensemble_.member(i).serves() && ensemble_.wires().joined(i, followed_))

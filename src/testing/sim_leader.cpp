@@ -18,7 +18,8 @@ class nobody final : public backend::change_sink {
   void data_changed(std::string_view, backend::acl_id) override {}
 };
 
-/// Apache ZooKeeper checks the session's owner for each operation, so an empty multi is never checked.
+/// Whether the leader accepts this request only from the server that owns the session. Apache ZooKeeper checks that for each
+/// operation of a multi, so an empty multi is never checked.
 bool needs_owner(std::string_view request) {
   wire::reader body(request);
   const auto type = wire::read_request_header(body).type;
@@ -50,8 +51,8 @@ void sim_leader::send(std::size_t member, sim_message what) {
   of_.wires().send(self_.id(), to->second.via, std::move(what));
 }
 
-// Accepts a follower, but sends the history only once a quorum follows. A server that adopted the new epoch from a
-// leader without a quorum could win the next election, although it lacks what another leader has committed meanwhile.
+// Accepts a follower, but sends the history and the new epoch only once a quorum follows. Without a quorum, another leader
+// may still be committing. A follower with the new epoch could then win the next election although it lacks those commits.
 void sim_leader::take(std::size_t member, std::size_t via, std::uint64_t stream) {
   followers_[member] = {.stream = stream, .via = via, .last_tick = half_ticks_ / 2, .waits_since = world_.clock.now()};
   const auto voters =
@@ -200,7 +201,8 @@ bool sim_leader::is_alive(backend::session_id which) const {
   return processor_->sessions().find(which) != nullptr && !closing_.contains(which);
 }
 
-// The processor keeps only one connection of a session open. Switching to another connection must not renew the session.
+// Reopens a connection in the leader's processor, which closes a session's connection when the session gets another one. The
+// calls use the time of the session's last renewal, because reopening must not extend the session.
 void sim_leader::reopen(client_connection& which) {
   const auto before = *processor_->sessions().find(which.session);
   auto last_renewal = world_.instant_of(self_.id());

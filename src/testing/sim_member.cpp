@@ -210,7 +210,7 @@ void sim_member::handle_connect(backend::connection_id from, const std::string& 
   auto asked = wire::decode_connect_request(hello);
   if (!asked) return serving_.close(from);
   if (serving_.behavior().keeper) {
-    asked->session_id = 0;  // it starts a new session in any case
+    asked->session_id = 0;  // ClickHouse Keeper never resumes a session
   } else if (asked->last_zxid_seen > serving_.state().last_zxid()) {
     return serving_.close(from);
   }

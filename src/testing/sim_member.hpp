@@ -38,7 +38,7 @@ class sim_member final : public sim_leader_host {
   // ---- for the ensemble
   [[nodiscard]] std::size_t id() const noexcept override { return id_; }
   [[nodiscard]] role current_role() const noexcept { return role_; }
-  // A dead server accepts messages without processing them.
+  // Only a paused server makes messages wait. A dead server accepts them and discards them.
   [[nodiscard]] bool takes_messages() const noexcept { return !running_ || !paused_; }
   [[nodiscard]] bool serves() const noexcept { return serves_; }
   /// The leader that this server follows, or has followed last.

@@ -50,7 +50,8 @@ void sim_names::look_up(const std::vector<transport::server_name>& servers,
                         [report = std::move(report), progress = std::move(progress)] { report(progress); });
 }
 
-// A client's first session has to trust DNS, so only a host that has had a session is routed to the other ensemble.
+// An outdated address leads to the other ensemble only for a host that has had a session. Any other host finds a closed port
+// there, because a client without an earlier session cannot tell that it has reached the wrong ensemble.
 std::size_t sim_names::route(const sim_host& from, const std::string& ip) const {
   const auto found = std::find(addresses_.begin(), addresses_.end(), ip);
   if (found != addresses_.end()) return static_cast<std::size_t>(found - addresses_.begin());

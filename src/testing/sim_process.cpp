@@ -22,8 +22,8 @@ class host_scheduler final : public scheduler {
   }
   bool cancel(timer which) noexcept override {
     if (late_cancels_ == 0 || random_() % 100 >= static_cast<unsigned>(late_cancels_)) return world_.cancel(which);
-    // The cancellation comes too late: the timer's thread may be waiting for a CPU while the process's other threads keep
-    // running.
+    // Simulate a cancellation that comes too late, so that the timer still fires. In a real process, the timer's thread may
+    // be waiting for a CPU while the other threads keep running.
     world_.cancel_late(which, std::chrono::microseconds(random_() % 20'000));
     return false;
   }
@@ -59,7 +59,7 @@ class posting_executor final : public executor {
   scheduler& to_;
 };
 
-/// Runs the application's handlers, unless an earlier one is stuck.
+/// Runs the application's handlers, or queues them while the simulation blocks the host's handlers.
 class handler_executor final : public executor {
  public:
   handler_executor(scheduler& to, sim_host& host) : to_(to), host_(host) {}

@@ -41,7 +41,7 @@ class narrow_link final : public wire::stream, public std::enable_shared_from_th
   }
   progress write(std::string_view bytes) override {
     if (!std::exchange(has_written_, true))
-      return wide_->write(bytes);  // It may be a four-letter command, not a frame.
+      return wide_->write(bytes);  // It may be a four-letter command, which pass_on() cannot forward.
     bytes = bytes.substr(0, send_buffer_bytes - send_buffer_.size());
     send_buffer_.append(bytes);
     if (sending_ == 0) send_packet();
@@ -63,7 +63,7 @@ class narrow_link final : public wire::stream, public std::enable_shared_from_th
       if (const auto self = weak.lock()) (*self.*member)();
     };
   }
-  /// A packet takes at most 20 ms, which keeps the number of events small.
+  /// Returns the size of a packet, which is up to 20 ms of traffic. Smaller packets would need too many simulation events.
   [[nodiscard]] std::size_t packet_bytes() const noexcept {
     return std::clamp<std::size_t>(*bytes_per_second_ / 50, 1, send_buffer_bytes);
   }
@@ -149,8 +149,9 @@ class sim_stream final : public wire::stream, public sim_peer, public std::enabl
     return {bytes, over_ && bytes == 0};
   }
   progress write(std::string_view bytes) override {
-    if (bytes.size() == 4) over_ = true;  // The simulated servers have only one four-letter command.
-    if (over_) received_.clear();         // A closed socket answers with a reset, and drops what it has not delivered.
+    // Four bytes are a four-letter command, which ends the connection. The simulated servers answer only `conf`.
+    if (bytes.size() == 4) over_ = true;
+    if (over_) received_.clear();  // A closed socket answers with a reset, and drops what it has not delivered.
     if (bytes == "conf")
       received_ = "\ntickTime=" + std::to_string(network_.tick_time() / std::chrono::milliseconds(1));
     auto rest = bytes;

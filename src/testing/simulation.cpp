@@ -63,7 +63,8 @@ simulation::~simulation() {
     one->block_handlers(false);
     one->resume();
   }
-  // The destructors of work and handlers may still use the network, and may add more of both.
+  // Free the pending work and handlers while the network still exists. Their destructors may use the network, and may queue
+  // further work and handlers.
   const auto end_clients = [this] {
     bool has_freed = false;
     for (const auto& known : detail::weak_list(world_->base.clients)) {

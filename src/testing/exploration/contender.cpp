@@ -155,7 +155,8 @@ bool contender::rewrite() {
   return true;
 }
 
-// A closing client first waits for accepted work, such as a checkpoint.
+// A pending acquisition must complete within half of `close_timeout`. A closing client may use that time to finish work that
+// it has accepted, such as a checkpoint.
 void contender::wind_down() {
   if (acquiring_) due_ = std::min(due_, end_of(client_options().close_timeout / 2));
 }

@@ -16,7 +16,7 @@ class contender final : public participant {
             std::size_t number);
 
   [[nodiscard]] state now() const noexcept override;
-  /// The last fencing token that this contender has received as an observer of the recipe.
+  /// The last fencing token that the subscription of observe() has reported to this contender.
   [[nodiscard]] std::optional<std::int64_t> observed() const noexcept { return observed_; }
 
   // These functions perform the steps of a schedule. A bool result says whether the step had an effect.

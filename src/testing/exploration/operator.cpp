@@ -17,8 +17,8 @@ exploration_schedule with_operator(exploration_schedule drawn) {
   }
   // A lease needs a session timeout of somewhat more than two ticks (exploration_bounds::least_ticks).
   const auto shortest = std::chrono::ceil<std::chrono::milliseconds>(drawn.world.tick_time * 5 / 2);
-  // The session timeout must also leave time for lease renewals, each of which takes six messages. On the slowest network,
-  // that takes the whole of `timeout`.
+  // A server's maximum session timeout must also leave time for lease renewals, each of which takes six messages. On the
+  // slowest network, the maximum therefore cannot be less than the clients' own `timeout`.
   const auto for_network = std::min<duration>(timeout, 50 * drawn.world.most_latency);
   if (drawn.world.servers > 1 && timeout > shortest && !random.one_in(3)) {
     for (std::size_t i = 0; i < drawn.world.servers; ++i) {
@@ -74,7 +74,8 @@ void simulated_operator::start(const operator_break& what, const contender& hold
   if (holder.guard() != request.path) {
     request.epoch_path = holder.guard();
   } else if (what.ignored) {
-    // Another client overwrites the first mark that `zkr break` writes into the holder's znode, as Curator's Revoker does.
+    // `zkr break` asks the holder to release by writing a mark into the holder's znode. Overwrite the first such mark at
+    // once, as Curator's Revoker might, so that the holder misses the request.
     request.on_asked = [&run, path = request.path] { run.connection.async_set(path, "__REVOKE__", any_version, {}); };
   }
   if (what.forced) request.lease = schedule_.session_timeout;

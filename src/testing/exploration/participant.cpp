@@ -177,7 +177,8 @@ void participant::look_for_session() {
   const auto id = client_.session().id;
   if (id == 0 || world_.has_session(id)) return;
   gone_ = id;
-  // docs/recipes/promises.md assumes that a client finds out when a server shortens its session timeout.
+  // The guarantees in docs/recipes/promises.md assume that a client finds out when a server shortens its session timeout. If
+  // this client did not find out, the run has broken that assumption, and the recipe is not at fault.
   const auto shortened = world_.shortened_timeout(id);
   if (shortened && *shortened < client_.session().timeout && client_access::lease_in_force(client_)) {
     into_.judge().leave_assumptions();
@@ -190,7 +191,8 @@ void participant::trace_lease() {
   server_ = process_.server().value_or(server_);
   const auto end = client_access::lease_end(client_);
   const auto before = std::exchange(lease_end_, end);
-  // The ZooKeeper leader itself creates a session, so the session's first lease is safe even on an observer.
+  // A renewal counts only if it went through a voting server. A session's first lease counts even on an observer, because
+  // the ZooKeeper leader itself has created the session.
   const auto session = client_.session().id;
   const bool is_first = std::exchange(leased_session_, session) != session;
   const bool is_voter = server_ + world.observers < world.servers;

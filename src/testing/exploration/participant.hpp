@@ -91,7 +91,8 @@ class participant {
 
   /// Reports a violation unless the faults of the run explain the loss.
   void demand_cause(const std::string& lost);
-  /// Updates `covered_until_`. Renewals through an observer that follows a follower do not count.
+  /// Updates `covered_until_`, which is when the lease would end without its renewals through a ZooKeeper observer that
+  /// follows a follower. The guarantees exclude such renewals.
   void trace_lease();
 
   const exploration_schedule& schedule_;

@@ -23,7 +23,7 @@ class canvas {
       : of_(of), end_(of.history.empty() ? duration(1) : std::max(duration(1), of.history.back().at)) {}
 
   [[nodiscard]] std::string draw() {
-    const bool servers = of_.schedule.world.servers > 1;  // they get their own lane, below the contenders
+    const bool servers = of_.schedule.world.servers > 1;  // An ensemble gets a lane below the contenders.
     const double height = top + lane * static_cast<double>(of_.schedule.contenders + (servers ? 1 : 0)) + 30;
     text_ = fmt::format(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {0} {1}\" width=\"{0}\" height=\"{1}\" "
@@ -94,7 +94,8 @@ class canvas {
       close(grants, whom, at, 19, 14, readers.contains(whom) ? "#8fd0a6" : "#3a9d5d");
     };
     const auto end_wait = [&](std::size_t whom, duration at) { close(waits, whom, at, 36, 4, "#999"); };
-    std::map<std::size_t, std::map<std::int64_t, open_bar>> calls;  // of workloads, several at a time
+    // The pending calls of each participant in a workload, by call number.
+    std::map<std::size_t, std::map<std::int64_t, open_bar>> calls;
     const auto end_call = [&](std::size_t whom, std::int64_t number, duration at) {
       const auto call = calls[whom].extract(number);
       if (call) bar(whom, call.mapped().from, at, 36, 4, "#999", call.mapped().words);

@@ -19,7 +19,7 @@ namespace zkr::testing {
 namespace {
 
 /// Keeps LeakSanitizer from reporting the memory of a run that kills a process. A killed process never completes its calls,
-/// so their steps still own each other. The operating system would free that memory, but the simulation cannot.
+/// so their reference cycles are never broken. The operating system would free that memory, but the simulation cannot.
 class leak_exemption {
  public:
   explicit leak_exemption(const exploration_schedule& schedule)
@@ -120,8 +120,8 @@ class player final : public stage {
     }
   }
 
-  /// Checks that every holder's znode exists. A wrong deletion leads to a second holder only if the first holder's
-  /// watch is slow, which is much rarer.
+  /// Checks that every holder's znode exists. Counting the holders would rarely reveal a wrongly deleted znode, because the
+  /// holder's watch usually ends its grant before the next contender acquires.
   void look_for_znodes() {
     if (schedule_.where != regime::inside || !schedule_.breaks.empty() || judge_.aftermath().lost_up_to != 0) return;
     for (auto* const one : here_) {
@@ -139,7 +139,8 @@ class player final : public stage {
     }
   }
 
-  /// Whether no contender gives up and nothing fails. Otherwise, abandoned watches would be mistaken for a herd.
+  /// Whether the schedule has no fault, timeout or withdrawal. Only such a run is checked for the herd effect, because the
+  /// watches that a contender leaves behind when it gives up would look like a herd.
   [[nodiscard]] static bool without_faults(const exploration_schedule& schedule) {
     return schedule.breaks.empty() && std::all_of(schedule.steps.begin(), schedule.steps.end(), [](const step& one) {
              const bool stays = one.kind == step_kind::acquire && one.span == duration::zero();
@@ -230,8 +231,8 @@ class player final : public stage {
           token = one->token();
           since = world_.now();
         }
-        // A grant may end early, because its lease counts from the session's last renewal. The contender then acquires
-        // again.
+        // A grant may end soon after the faults have ended, because its lease counts from the session's last renewal, which
+        // may precede the acquisition. The contender then acquires again.
         if (one->now() == contender::state::stale && one->acquire({}, grant_mode::exclusive)) token = 0;
       }
       // Servers that have lost their data reject the observing client until that client gives up its session. The time limit

@@ -256,7 +256,8 @@ void rare_events::begin_loss() {
   auto& after = into_.judge().aftermath();
   after.lost_up_to = std::numeric_limits<std::int64_t>::max();
   after.leases_pending = true;
-  // A write fails with connection_loss if the marker znode that would show its outcome has vanished.
+  // A client finds out whether a write with a lost reply was applied by looking for the write's marker znode. The loss of
+  // data can remove that znode, and the write then fails with connection_loss.
   after.errors.insert({errc::connection_loss, errc::no_node, errc::data_inconsistency, errc::ownership_lost});
   leases_pass_at_ = no_deadline;
 }
@@ -300,7 +301,8 @@ void rare_events::delete_at_once(std::size_t tree) {
   operator_.async_commit(std::move(removal), [this, tree](const result<std::vector<transaction_result>>& removed) {
     if (removed) return delete_from(tree + 1);
     if (removed.error().code() == errc::closed) return;
-    // On a slow network, each remove_tree() can make the recipe recreate a znode just in time to fail the next transaction.
+    // After `insist_after_`, retry only the transaction. On a slow network, each remove_tree() can make the recipe recreate
+    // a znode just in time to fail the next transaction, so alternating between the two might never end.
     world_.now() > insist_after_&& world_.find(trees_[tree]) ? delete_at_once(tree) : delete_from(tree);
   });
 }
@@ -358,7 +360,8 @@ void rare_events::end_outage(const step& one, const outage& of) {
   }
 }
 
-// A new ZooKeeper leader restarts the timeouts of all sessions, and so does a restore.
+// Whether the servers must have expired the session of the client that this outage has hit. That is not certain after a
+// recent server fault or restore, because a new ZooKeeper leader and a restore both restart all session timeouts.
 bool rare_events::is_overdue(const step& outage_step) const {
   const auto now = outage_step.at + outage_step.span;
   const auto is_recent = [&](const step& one) {

@@ -68,7 +68,9 @@ class bulk_loads {
     duration allowed;  ///< For how long the load may run if nothing disturbs it.
     std::shared_ptr<std::size_t> open_calls;
     std::optional<tree_cache> cache = std::nullopt;
-    int passes = 1;  ///< After a reconnect, a cache finishes the reads that it has sent, and then starts again.
+    /// How many times the load may read the tree. After a reconnect, a cache finishes the reads that it has sent, and then
+    /// reads the tree again.
+    int passes = 1;
   };
 
   void draw_sizes();
@@ -83,7 +85,8 @@ class bulk_loads {
   std::list<load> running_;
 };
 
-/// Carries out the rare events of a schedule. Tells the referee which violations each event excuses, and for how long.
+/// Carries out the steps that step_kind calls rare events, such as the restore of a snapshot. The class tells the referee
+/// which violations each event excuses, and for how long.
 class rare_events {
  public:
   struct limits {

@@ -97,8 +97,8 @@ class stall_author {
     return random_.one_in(3) ? second_stall(kind, random_.one_in(2) ? end : at + random_.until(busy), whom) : end;
   }
 
-  /// Adds a single call that times out during its first round trips. No retry and no other contender then makes the call's
-  /// stalled write fail.
+  /// Adds a stall, and one acquisition that times out while its write is held up in the stalled server. All other contenders
+  /// are idle, and the acquisition is not retried. Nothing therefore conflicts with the write, which can be applied late.
   duration give_up(step_kind kind, duration at) {
     const auto whom = random_.below(into_.contenders);
     at = all_rest(at);
@@ -141,7 +141,9 @@ class event_author {
     const auto second = random_.one_in(4) ? choose(allowed) : first;
     add(first);
     if (second != first) add(second);
-    for (auto& one : into_.steps) {  // A moved server plus a refusing one would leave no quorum.
+    // In a DNS outage with a `count` of 1, server 0 refuses the contender. Move that same server, because the contender
+    // could not reach a majority of three servers if another one had moved.
+    for (auto& one : into_.steps) {
       if (one.kind == step_kind::move_server && (first == step_kind::dns_outage || second == step_kind::dns_outage))
         one.count = 0;
     }
@@ -162,15 +164,16 @@ class event_author {
     std::vector<step> kept;
     for (const auto& one : steps) {
       const bool disturbs = is_fault(one.kind) || one.kind == step_kind::close;
-      // After a wipe, zxids no longer tell which grants are older than an event.
+      // Always remove `wipe` steps. A wipe restarts the zxids, by which the referee tells which grants predate a rare event.
       if (!disturbs || (one.kind != step_kind::wipe && random_.one_in(share))) kept.push_back(one);
     }
     steps = std::move(kept);
     for (const auto& one : steps) moments_.push_back(one.at);
   }
 
-  /// Draws one of the `allowed` kinds. Forbidden kinds up to `rewrite` are drawn too and then skipped, so that forbidding
-  /// one changes only the schedules that had drawn it. Later kinds are drawn only if they are allowed.
+  /// Draws one of the `allowed` kinds. The draw includes the forbidden kinds up to step_kind::rewrite, and skips them if
+  /// they come up. Forbidding such a kind therefore changes the schedules of only those seeds that had drawn it. The kinds
+  /// after `rewrite` take part in the draw only if they are allowed.
   step_kind choose(const std::vector<step_kind>& allowed) {
     const auto is_allowed = [&](step_kind one) {
       return std::find(allowed.begin(), allowed.end(), one) != allowed.end();
@@ -266,7 +269,8 @@ class event_author {
       if (random_.one_in(3)) one.offset = random_.until(timeout_);
       into_.steps.push_back({.at = one.at + one.span / 4, .kind = step_kind::drop, .whom = one.whom});
     } else {
-      // The client can detect the other ensemble only if most of its own servers can resume a session, which Keeper cannot.
+      // This step gives a server's address to another ensemble. The client can detect that only if most of its own servers
+      // can resume a session. ClickHouse Keeper cannot, so the step is omitted.
       if (world.compatibility >= server_compatibility::keeper) return;
       world.servers = std::max<std::size_t>(world.servers, 3);
       std::erase_if(into_.steps, [](const step& other) {
@@ -295,8 +299,9 @@ class event_author {
   void rewrite(duration at) {
     if (random_.one_in(2)) {
       into_.world.super_user = "super:secret";
-      // A super user bypasses ACLs, so only the mark in its znode stops it. `zkr break --lease` is therefore not safe
-      // against a super user of an earlier release, which ignores the mark.
+      // `zkr break` cannot block a super user's lease renewals with an ACL. Only the mark that the tool writes into the
+      // holder's znode stops such a holder, so the mark must not be overwritten here. For the same reason, `zkr break
+      // --lease` is not safe against a super user of an earlier release, which ignores the mark.
       for (auto& one : into_.breaks) one.ignored = false;
     }
     const auto length = timeout_ / 4 + random_.until(timeout_);

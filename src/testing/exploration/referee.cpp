@@ -75,7 +75,8 @@ void referee::restored() {
 void referee::landed(const std::vector<landed_write>& writes, bool condition_repeats) {
   marks before;
   for (const auto& [token, task] : writes) {
-    // A restore may have brought back a former holder's znode, or the version that guards that holder's writes.
+    // Skip the writes of grants from before a loss of data. Such a write can pass its check again, because the former
+    // holder's znode, or the version that guards the write, may have come back.
     if ((aftermath_.restored || condition_repeats) && predates_loss(token)) continue;
     const auto mode = mode_of(token);
     const auto floor = before.floor_of(mode);

@@ -60,8 +60,8 @@ class referee {
   [[nodiscard]] const std::optional<violation>& violated() const noexcept { return first_; }
 
  private:
-  /// The largest fencing tokens so far. An exclusive grant must exceed all tokens, and a shared grant only the exclusive
-  /// ones.
+  /// The largest fencing tokens so far. The token of an exclusive grant must exceed all earlier tokens. The token of a
+  /// shared grant must exceed only those of exclusive grants.
   struct marks {
     std::int64_t of_all = 0;
     std::int64_t of_exclusive = 0;

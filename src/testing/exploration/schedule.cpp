@@ -298,8 +298,8 @@ exploration_schedule draw_long_schedule(std::uint64_t seed, const schedule_limit
   const auto tick =
       has_coinciding_faults(seed) ? milliseconds(15'000) : ticks.at(random_source(seed).below(ticks.size()));
   auto drawn = draw_with_tick(seed, within, tick);
-  // With a session timeout of two ticks, a lease is safe only if no clock runs fast (docs/design/leases.md). The 20 ms of
-  // slack in a lease make up for a fast clock only if the tick is short.
+  // With a session timeout of two ticks, a lease is safe only if no clock runs fast (docs/design/leases.md). With short
+  // ticks, the lease's 20 ms of slack make up for a fast clock. These ticks are too long for that, so no clock may run fast.
   if (drawn.session_timeout < exploration_bounds().least_ticks * tick) {
     for (auto& rate : drawn.clock_rates) rate = std::min(rate, 1.0);
   }

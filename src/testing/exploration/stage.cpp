@@ -197,8 +197,8 @@ bool stage::start(const step& one, std::size_t place, std::size_t number) {
 
 bool stage::start_on_servers(const step& one, std::size_t place) {
   if (!is_rare(one.kind)) return servers_.start(place, with_server(one));
-  // Versions jump only while all clients are closed. A client that remembers a version would otherwise see that version
-  // again after a few writes, instead of after 2^32.
+  // The step `age_versions` stands for almost 2^32 writes, and runs only while all clients are closed. An open client may
+  // remember a version, and would see that version again after a few writes, which cannot happen in reality.
   const auto is_closed = [](const auto& who) { return who->now() == participant::state::closed; };
   if (one.kind == step_kind::age_versions && !std::all_of(all_.begin(), all_.end(), is_closed)) return false;
   return events_.start(place);
@@ -293,7 +293,7 @@ void stage::end_faults() {
   if (events_.is_busy() && !until([this] { return !events_.is_busy(); }, std::chrono::minutes(1))) {
     return judge_.broken("one answer", "the operator could not delete the recipe's znodes");
   }
-  // The writes that a stall has held back are still in flight.
+  // Wait for the writes that a stalled follower has held back, because they are still in flight.
   if (follower_stalls::occur_in(schedule_)) (void)until([] { return false; }, 10 * schedule_.world.most_latency);
   record_.note(kind::calm, history_entry::nobody);
   // The holders keep their grants during this wait. That exposes a holder that never notices the loss of its znode.

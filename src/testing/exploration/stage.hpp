@@ -54,7 +54,8 @@ class stage {
 
   void add(std::size_t number);
   void play_steps();
-  /// Ends all faults, and waits until the leases from before a rare event have expired.
+  /// Ends all faults. If a step has deleted the recipe's znodes or restored a snapshot, the function also waits until the
+  /// leases from before that step have expired.
   void end_faults();
   /// After all clients have closed, checks that every call completes and that none of the recipe's znodes remain.
   void clean_up(const std::vector<std::string>& own_nodes);

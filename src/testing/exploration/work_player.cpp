@@ -195,7 +195,7 @@ class work_player final : public stage {
   const exploration_subject& recipe_;
   const std::unique_ptr<exploration_work> work_;
   std::size_t expirations_ = 0;  ///< The number of session expiries at the previous check.
-  bool has_verdict_ = false;     ///< A workload keeps only its first violation.
+  bool has_verdict_ = false;     ///< The workload's violation has been handled. A workload reports only its first.
   std::vector<worker*> here_;
 };
 

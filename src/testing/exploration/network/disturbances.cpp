@@ -21,8 +21,8 @@ bool disturbances::explain_loss(std::size_t whom, duration now) const {
 bool disturbances::explain_early_loss(std::size_t whom, duration granted, duration disconnected, duration now) const {
   const auto timeout = schedule_.session_timeout;
   const auto is_early = [&](duration met) { return met < granted + timeout / 2 && now < met + timeout; };
-  // ZooKeeper 3.5 closes the connection at the first request of a type that it does not know. A client can therefore meet a
-  // slow handshake although no step has dropped its connection.
+  // ZooKeeper 3.5 closes the connection at the first request of a type that it does not know. If that happens during a
+  // `slow_handshakes` step, the reconnect is slow too, so the delay also counts from the time `disconnected`.
   const bool hangs_up = schedule_.world.compatibility == server_compatibility::apache_3_5;
   return std::any_of(faults_.begin(), faults_.end(), [&](const step& one) {
     auto delay = one.kind == step_kind::slow_handshakes ? one.offset : duration::zero();
@@ -57,9 +57,10 @@ duration disturbances::outage_since(std::size_t whom, duration from, duration re
   const auto& world = schedule_.world;
   const auto timeout = schedule_.session_timeout;
   const auto election = static_cast<int>(world.sync_limit + 1) * world.tick_time + exploration_bounds().election;
-  // ClickHouse Keeper cannot resume a session.
+  // ClickHouse Keeper cannot resume a session, so each reconnect counts as an outage of a whole session timeout.
   if (world.compatibility >= server_compatibility::keeper || !world.mixed_versions.empty()) reconnect = timeout;
-  // Every client may still have the old address of a server, and spend a handshake on it.
+  // After a server has moved, any client may waste an attempt on the old address. That leaves less time for a slow
+  // handshake.
   const bool has_moved =
       std::any_of(faults_.begin(), faults_.end(), [](const step& one) { return one.kind == step_kind::move_server; });
   const auto slowest_handshake = has_moved ? timeout / 20 : timeout * 3 / 20;
@@ -78,8 +79,8 @@ duration disturbances::outage_since(std::size_t whom, duration from, duration re
       case step_kind::crash: break;
       case step_kind::cut:
       case step_kind::pause: count(one.at + one.span, one.span); break;
-      // A delay of up to `slowest_handshake` counts as exactly the outage that a client must survive (T/10). Such a delay
-      // therefore excuses the loss of a lease only together with another fault.
+      // A lease must survive an outage of a tenth of the session timeout. A delay of up to `slowest_handshake` counts as
+      // such an outage, so the delay excuses the loss of a lease only together with another fault.
       case step_kind::slow_handshakes:
         count(one.at + one.span, one.offset <= slowest_handshake ? std::max(reconnect, timeout / 10) : timeout);
         break;
@@ -87,6 +88,7 @@ duration disturbances::outage_since(std::size_t whom, duration from, duration re
       case step_kind::move_server:
       case step_kind::drop: count(one.at, reconnect); break;
       // These faults strike only at the client's next request, which may be a ping a third of the session timeout later.
+      // They therefore count however long ago their step was.
       case step_kind::lose_request:
       case step_kind::lose_reply: count(duration::max(), reconnect); break;
       case step_kind::throttle: count(duration::max(), timeout / 20); break;

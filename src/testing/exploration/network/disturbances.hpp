@@ -19,8 +19,9 @@ class disturbances {
   /// Whether the faults until `now`, or the settings of the run, can cost the participant its lease or its session. A closed
   /// connection, a short silence and the client's own traffic cannot.
   [[nodiscard]] bool explain_loss(std::size_t whom, duration now) const;
-  /// Whether a delay of more than 1/20 of the session timeout has hit the participant so soon after `granted` that its lease
-  /// was still short (see docs/design/connecting.md). `disconnected` is when the participant last lost a connection.
+  /// Whether a delay of more than 1/20 of the session timeout has hit the participant soon after it acquired at `granted`. A
+  /// new lease is too short to survive such a delay (docs/design/connecting.md). `disconnected` is when the participant last
+  /// lost a connection.
   [[nodiscard]] bool explain_early_loss(std::size_t whom, duration granted, duration disconnected, duration now) const;
   /// Whether a fault other than a closed connection can have delayed the participant since `from`.
   [[nodiscard]] bool explain_delay(std::size_t whom, duration from) const;

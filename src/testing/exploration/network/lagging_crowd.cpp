@@ -20,8 +20,8 @@ void draw_burst(random_source& random, exploration_schedule& into, duration begi
     one.at = from + random.until(within);
     into.steps.push_back(one);
   };
-  // The last server wins the first election, so the others are followers. The lag is short, because a follower rejects a
-  // client that has seen a later zxid, and a longer lag would therefore expose fewer bugs.
+  // The last server wins the first election, so the other servers are followers. The lag is short on purpose. A follower
+  // that is far behind rejects clients that have seen a later zxid, so those clients would never read its stale data.
   const auto followers = std::max<std::size_t>(into.world.servers - 1, 1);
   const auto lagging = random.below(followers);
   const auto length = burst_waves * wave_period;
@@ -35,7 +35,7 @@ void draw_burst(random_source& random, exploration_schedule& into, duration begi
     const auto action = actions.at(random.below(actions.size()));
     for (std::size_t whom = 0; whom < into.contenders; ++whom) {
       add(wave, milliseconds(2), {.kind = action, .whom = whom});
-      // A lost request is often the read with which the client responds to a watch event.
+      // The `lose_request` fault often hits the read that a client sends in response to a watch event.
       const auto fault = random.one_in(4) ? step_kind::drop : step_kind::lose_request;
       if (random.one_in(2)) add(wave, wave_period / 2, {.kind = fault, .whom = whom, .count = random.below(4)});
     }
@@ -52,8 +52,8 @@ exploration_schedule with_lagging_crowd(exploration_schedule drawn, const schedu
   world.least_latency = simulation_options().least_latency;
   world.most_latency = simulation_options().most_latency;
 
-  // The ordinary steps follow the bursts, because their faults would keep many contenders out of the bursts. Only eight are
-  // kept, so that the run stays short.
+  // Move the schedule's existing steps after the bursts, because the faults of those steps would keep many contenders from
+  // taking part in a burst. Only eight steps are kept, so that the run stays short.
   drawn.steps.resize(std::min<std::size_t>(drawn.steps.size(), 8));
   const auto delay = (crowd_bursts + 1) * burst_period;
   for (auto& one : drawn.steps) one.at += delay;

@@ -11,7 +11,8 @@ exploration_schedule with_resumed_sessions(exploration_schedule drawn) {
   random_source random(drawn.world.seed ^ 0x71c4e7U);
   auto& world = drawn.world;
   auto& steps = drawn.steps;
-  // The lease must be able to outlast an election and a short timeout.
+  // The configured timeout must be long. A lease that is wrongly computed from it then outlasts both an election and the
+  // shorter timeout with which another process has created the session.
   drawn.session_timeout = std::max<duration>(drawn.session_timeout, 16 * world.tick_time);
   const auto timeout = drawn.session_timeout;
   world.servers = std::max<std::size_t>(world.servers, 3);

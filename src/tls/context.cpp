@@ -61,7 +61,8 @@ int verify_with_intermediates(X509_STORE_CTX* first, void* /*unused*/) {
   return verified ? 1 : 0;
 }
 
-/// Finds the CRLs for the current certificate. Returns none for the trust anchor, which may be outside the scope of its own CRL.
+/// Finds the CRLs for the certificate that is being checked. Returns none for the trust anchor, because the anchor's own CRL
+/// may cover only other certificates, and OpenSSL would report that as an error.
 STACK_OF(X509_CRL) * find_crls(const X509_STORE_CTX* check, const X509_NAME* issuer) {
   const bool is_anchor = X509_STORE_CTX_get_error_depth(check) == sk_X509_num(X509_STORE_CTX_get0_chain(check)) - 1;
   return is_anchor ? nullptr : X509_STORE_CTX_get1_crls(check, issuer);
@@ -82,7 +83,8 @@ bool is_on_delta_crl(const X509_STORE_CTX* check) {
   return found;
 }
 
-/// OpenSSL calls this for each error, and finally for each certificate that it has found valid.
+/// Rejects a certificate that is on a delta CRL, and accepts one whose issuer has no CRL. OpenSSL calls this function for
+/// each error, and finally for each certificate that it has found valid.
 int amend_crl_verdict(int is_valid, X509_STORE_CTX* check) {
   if (is_valid != 0 && is_on_delta_crl(check)) {
     X509_STORE_CTX_set_error(check, X509_V_ERR_CERT_REVOKED);
@@ -106,15 +108,15 @@ owned<BIO> reader_of(const std::string& text) {
   return owned<BIO>(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
 }
 
-/// Loads the system's CA certificates. An OpenSSL that was built for another system, as in the tool's archive, does not know
-/// their path.
+/// Loads the system's CA certificates. If OpenSSL's default path does not exist, the function tries the usual paths. That
+/// happens if OpenSSL was built for another system, like the copy in the release archive of `zkr`.
 void use_system_authorities(SSL_CTX* into) {
   SSL_CTX_set_default_verify_paths(into);
   if (std::getenv(X509_get_default_cert_file_env()) != nullptr ||
       std::getenv(X509_get_default_cert_dir_env()) != nullptr || ::access(X509_get_default_cert_file(), F_OK) == 0) {
     return;
   }
-  // Debian and SUSE have hashed names there, but Red Hat has only a bundle.
+  // Debian and SUSE keep certificates under hashed names in /etc/ssl/certs. Red Hat has only a single bundle file.
   SSL_CTX_load_verify_dir(into, "/etc/ssl/certs");
   for (const char* const bundle :
        {"/etc/ssl/cert.pem", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem"}) {
@@ -123,16 +125,16 @@ void use_system_authorities(SSL_CTX* into) {
   ERR_clear_error();
 }
 
-/// Loads the system's openssl.cnf into the OpenSSL of the tool's archive, as far as that OpenSSL understands the file. If
-/// OpenSSL loaded the file by itself, a Red Hat option in it would make the initialization fail. scripts/archive therefore
-/// builds OpenSSL with another configuration directory.
+/// Loads the system's openssl.cnf into the copy of OpenSSL in the release archive of `zkr`, and tolerates errors in the
+/// file. If that OpenSSL loaded the file by itself, an option that only Red Hat's OpenSSL knows would make the
+/// initialization fail. scripts/archive therefore builds OpenSSL to look in /etc/zkrecipes/ssl instead.
 /// @return False if OpenSSL has found its settings by itself.
 bool use_system_settings() {
   if (std::string_view(X509_get_default_cert_area()) != "/etc/zkrecipes/ssl") return false;
   if (std::getenv("OPENSSL_CONF") != nullptr || ::access("/etc/zkrecipes/ssl/openssl.cnf", F_OK) == 0) return false;
   OPENSSL_init_ssl(OPENSSL_INIT_LOAD_CONFIG, nullptr);
   CONF_modules_load_file("/etc/ssl/openssl.cnf", nullptr, CONF_MFLAGS_DEFAULT_SECTION);
-  // OpenSSL checks the settings for TLS only when it creates a context.
+  // OpenSSL checks the file's TLS settings only when it creates a context. Unload the settings if a trial context fails.
   if (owned<SSL_CTX>(SSL_CTX_new(TLS_method())) == nullptr) CONF_modules_finish();
   return true;
 }
@@ -236,8 +238,8 @@ std::vector<context::stamp> context::look_at_files() const {
     found.push_back({file, seen.st_mtim.tv_sec * second + seen.st_mtim.tv_nsec, seen.st_size});
   };
   for (const std::string* file : {&files.ca_file, &files.certificate_file, &files.key_file}) look_at(*file);
-  // Checks each file for changes. OpenSSL reads a file of these directories only once, and overwriting it does not change
-  // the directory.
+  // Records the time and size of each file in the CA directories. OpenSSL reads such a file only once, and overwriting the
+  // file does not change the directory's own modification time.
   for (const std::string& file : files_in(files.ca_folder)) look_at(file);
   return found;
 }
@@ -257,7 +259,7 @@ owned<SSL_CTX> context::read_files(std::string& problem) const {
     problem = file + ": " + what + ": " + cause;
     return owned<SSL_CTX>();
   };
-  // The system's openssl.cnf may require a later version.
+  // Require TLS 1.2, but keep a higher minimum version that the system's openssl.cnf has set.
   if (SSL_CTX_get_min_proto_version(made.get()) < TLS1_2_VERSION)
     SSL_CTX_set_min_proto_version(made.get(), TLS1_2_VERSION);
   SSL_CTX_set_mode(made.get(), SSL_MODE_NO_AUTO_CHAIN | SSL_MODE_ENABLE_PARTIAL_WRITE |
@@ -273,8 +275,9 @@ owned<SSL_CTX> context::read_files(std::string& problem) const {
     cause = last_error();
     return refuse(files.ca_folder, "cannot use this path as a directory of CA certificates");
   }
-  // Loads the CRLs of every file, because `openssl rehash` skips a file with several entries. A certificate, in contrast, is
-  // trusted only if it has a hashed name.
+  // Loads the CRLs from every file of the directory. OpenSSL itself finds only files with a hashed name, and `openssl
+  // rehash` gives none to a file with several entries. Certificates, in contrast, are still trusted only under a hashed
+  // name.
   for (const std::string& file : files_in(files.ca_folder)) {
     std::error_code none;
     std::string is_no_pem;

@@ -13,7 +13,7 @@
 namespace zkr::tls {
 namespace {
 
-/// Debian's bundle of all public CAs has 0.2 MB.
+/// The size limit for a PEM file. For comparison, Debian's bundle of all public CAs has 0.2 MB.
 constexpr std::size_t largest_pem_bytes = std::size_t{64} << 20U;
 
 void replace_everywhere(std::string& text, std::string_view from, std::string_view to) {
@@ -110,7 +110,7 @@ std::string check_ca_directory(const std::string& path) {
     if (extension == ".pem" || extension == ".crt" || extension == ".cer") ++certificates;
   }
   if (failed) return "cannot read the CA directory " + path + ": " + failed.message();
-  // The system's directory also holds one bundle, which has no hashed name.
+  // Do not count ca-certificates.crt. It is the bundle in the system's CA directory, and never has a hashed name.
   if (std::filesystem::exists(std::filesystem::path(path) / "ca-certificates.crt", failed)) --certificates;
   if (hashed > 0 && hashed >= certificates) return {};
   return "OpenSSL finds a certificate in the CA directory " + path +

@@ -53,7 +53,7 @@ bool expect_server(SSL* ssl, const std::string& name, bool check_names) {
     SSL_set_tlsext_host_name(ssl, bare.data());
   }
   if (!check_names) return true;
-  // OpenSSL checks nothing for an empty name, and accepts any subdomain for a name that starts with a dot.
+  // Reject these names, because OpenSSL would skip the check for an empty name, and accept any subdomain for a leading dot.
   if (bare.empty() || bare.front() == '.') return false;
   return X509_VERIFY_PARAM_set1_host(checks, bare.c_str(), bare.size()) == 1 &&
          (bare == name || X509_VERIFY_PARAM_add1_host(checks, name.c_str(), name.size()) == 1);
@@ -357,7 +357,7 @@ class tls_stream final : public wire::stream, public std::enable_shared_from_thi
   std::string problem_;
   wire::end_cause cause_ = wire::end_cause::tls_failed;  // the cause of problem_
   bool more_ = false;      // OpenSSL may have buffered data, which the underlying stream cannot signal
-  bool has_sent_ = false;  // shows that the TCP connection was established
+  bool has_sent_ = false;  // bytes have been sent, so the TCP connection was established
   bool over_ = false;
 
   // Only the stream's thread uses these members.

@@ -73,7 +73,7 @@ void on_stat(int rc, const Stat* stat, const void* data) {
   finish(data, rc, wire::stat_reply{from(*stat)}, latest_zxid(*stat));
 }
 
-// Reports mzxid as the zxid of the write, even if pzxid is later.
+// The zxid of a write is the znode's mzxid. latest_zxid() could return the pzxid of a later change to the children.
 void on_written(int rc, const Stat* stat, const void* data) {
   if (rc != ZOK || stat == nullptr) return finish(data, rc);
   finish(data, rc, wire::stat_reply{from(*stat)}, stat->mzxid);
@@ -214,8 +214,8 @@ struct sender {
   }
   int operator()(const wire::sync_request& of) const { return zoo_async(zh, c_text(of.path).c_str(), on_synced, call); }
   int operator()(const wire::remove_watches_request& of) const {
-    // The parameter is declared as a pointer to a function pointer, but called as a function. `local` would make the
-    // library write into `data` (ZOOKEEPER-2320).
+    // The cast is needed because the library declares the completion as a pointer to a function pointer, but calls it as a
+    // function. The argument `local` is 0, because the library would otherwise overwrite `*call` (ZOOKEEPER-2320).
     return zoo_aremove_all_watches(zh, c_text(of.path).c_str(), static_cast<ZooWatcherType>(of.kind), 0,
                                    reinterpret_cast<void_completion_t*>(on_done), call);
   }

@@ -35,8 +35,9 @@ struct c_handle {
   std::size_t users = 0;
   bool retired = false;  ///< The handle is about to be closed and replaced, so its events are ignored.
   log_channel log;
-  /// Held while a request is passed to the library. If the library's wakeup pipe is full, that call closes the connection
-  /// without logging an error, which must not happen during another thread's zoo_amulti.
+  /// Held while a request is passed to the library. If the library's wakeup pipe is full, passing a request closes the
+  /// connection without logging an error, so the multi_gate would not notice. This lock keeps that from happening while
+  /// another thread is in zoo_amulti.
   std::mutex sending;
 };
 
@@ -59,7 +60,8 @@ inline void limit_log_level(ZooLogLevel highest) noexcept {
   if (logLevel > highest) zoo_set_debug_level(highest);
 }
 
-/// The result of send() for a transaction that has to wait until the multi_gate opens.
+/// send() returns this if zoo_amulti is not safe to call yet (see multi_gate). The transaction must then wait for a reply to
+/// another request.
 inline constexpr int gate_is_closed = ZNOTHING;
 
 /// Calls the library function for a request. The library passes `call` to its completion.

@@ -35,8 +35,8 @@ void set_up_library() {
   });
 }
 
-/// Starts and ends as many threads as a handle has, because the library aborts if it cannot start them. Another thread or
-/// process can still take their places before the library does.
+/// Tests whether the process can start the two threads that a handle needs, because the library aborts if it cannot. Another
+/// thread or process may still use up the thread limit between this test and the library's attempt.
 result<void> check_room_for_threads() {
   std::array<std::thread, 2> threads;
   std::array<long, 2> ids{};
@@ -55,8 +55,8 @@ result<void> check_room_for_threads() {
   }
   for (std::size_t i = 0; i < threads.size() && threads[i].joinable(); ++i) {
     threads[i].join();
-    // Waits until the kernel stops counting the joined thread, which takes a moment, or until a debugger has seen the exit.
-    // Signal 0 only tests whether the thread exists.
+    // A joined thread still counts against the thread limit for a moment, or until a debugger has seen its exit. Wait until
+    // the thread is gone. Signal 0 only tests whether the thread exists.
     const auto deadline = boot_clock::now() + std::chrono::milliseconds(100);
     while (::syscall(SYS_tgkill, ::getpid(), ids[i], 0) == 0 && boot_clock::now() < deadline) std::this_thread::yield();
   }
@@ -186,8 +186,8 @@ void c_session::log_problems(const std::vector<std::string>& problems) {
     log_->push({severity::warning, describe_failed_lookup(problem), notice::lookup_failed});
 }
 
-// Called with busy_ set, and resets it. After the reset, close() may return at any moment, and the sink and the scheduler
-// may be gone.
+// Creates a handle. The caller sets busy_, which makes close() wait, and this function clears it. From then on, close() may
+// return at any moment, and the sink and the scheduler may be destroyed.
 result<void> c_session::start_handle() {
   set_up_library();
   auto made = std::make_unique<c_handle>();
@@ -219,7 +219,8 @@ result<void> c_session::start_handle() {
   return done;
 }
 
-// Returns whether a server has replied to the close. zookeeper_close() shows that only by returning before its 1.5 s are over.
+// Closes the handle, and returns whether a server has replied to closeSession. zookeeper_close() does not report that, but
+// it waits 1.5 s for the reply, so an earlier return means that the reply has come.
 bool c_session::end_handle(std::unique_ptr<c_handle> handle, errc leftovers) {
   zhandle_t* zh = nullptr;
   {

@@ -65,8 +65,8 @@ struct session_notice {
 /// library function.
 class c_session : public std::enable_shared_from_this<c_session> {
  public:
-  /// The library wakes its I/O thread by writing one byte per request to a pipe. It drops the connection when that pipe
-  /// is full, at 65,536 bytes.
+  /// The limit for requests in flight. The library wakes its I/O thread by writing one byte per request to a pipe, and drops
+  /// the connection when that pipe is full, at 65,536 bytes.
   static constexpr std::size_t most_in_flight = 20'000;
 
   c_session(transport_options options, sink& reports_to, scheduler& clock, resolver names);
@@ -170,9 +170,9 @@ class c_session : public std::enable_shared_from_this<c_session> {
   std::uint64_t connection_ = 0;
   scheduler::timer deadline_ = 0;
   time_point started_;  // just before zookeeper_init
-  // The latest time that is certain to precede the end of the current connection: when its handshake or one of its
-  // answered requests was submitted. The time of the library's disconnect event would not do, because it may have
-  // reconnected by then.
+  // When the current connection's handshake, or its latest answered request, was submitted. The next handshake certainly
+  // leaves after this time, so it serves as that handshake's `handshake_submitted`. The time of the library's disconnect
+  // event could be too late, because the library may have reconnected by then.
   time_point touched_;
   std::vector<noted_reply> noted_;
   std::size_t outstanding_ = 0;  // the calls that the library has not completed, except auth requests

@@ -11,9 +11,10 @@
 namespace zkr::transport {
 namespace {
 
-// The library numbers a process's requests from time() up to -2, and then starts again. It mistakes the reply to number
-// -4 for an auth reply. If it has no credentials, it then crashes while it logs their scheme at the level INFO. So the
-// level is lowered near that number. The margin covers the requests that we cannot count.
+// Tracks the library's xid counter, to avoid a crash. The counter is shared by the process, runs from time() up to -2, and
+// then starts again. The library mistakes the reply with xid -4 for an auth reply. If it has no credentials, it then crashes
+// while it logs their scheme at the level INFO. This function therefore lowers the log level before the counter gets there.
+// The margin allows for the requests that this function does not see.
 void count_request_number() noexcept {
   constexpr std::uint32_t margin = 1'000'000;
   static std::atomic<std::uint32_t> next = static_cast<std::uint32_t>(std::time(nullptr));
@@ -28,7 +29,8 @@ bool is_answer(errc code) noexcept {
          code != errc::runtime_inconsistency;
 }
 
-/// Converts the result of send(). A transaction that waits for the multi_gate fails when its connection ends.
+/// Converts the result of send(). `gate_is_closed` becomes connection_loss, which a waiting transaction gets if its
+/// connection ends before the multi_gate opens.
 errc code_of_send(int status) noexcept { return status == gate_is_closed ? errc::connection_loss : to_errc(status); }
 
 /// The limit for reads in flight that restore watches. It is low, so that the application's requests can pass between them.
@@ -107,7 +109,9 @@ errc c_session::submit(std::uint64_t id, const wire::request& of, watch_mode wat
     if (code != errc::ok) refuse(*call, code);
     if (--handle->users == 0) idle_.notify_all();
   }
-  if (status != ZOK) pump();  // The multi_gate needs a reply to open, or credentials may have waited for this request.
+  // If the library has not taken the request, pump() sends the credentials that may have waited for it, or a read
+  // whose reply opens the multi_gate.
+  if (status != ZOK) pump();
   return code;
 }
 
@@ -137,11 +141,11 @@ void c_session::take_back(held_request request) {
   held_.push_front(std::move(request));
 }
 
-// The library puts credentials at the head of its send queue, even ahead of the rest of a partly sent request. The
-// server would then read them as part of that request, perhaps as a znode's data. So the library gets credentials only
-// when nothing can be partly sent: every earlier request has been answered and, after a reconnect, so has one that was
-// sent after the watches. Requests that are submitted meanwhile wait behind the credentials. A transaction likewise
-// waits for a reply that opens the multi_gate.
+// Passes the requests in `held_` to the library when that is safe. The library puts credentials at the head of its send
+// queue, even ahead of the rest of a partly sent request. The server would then read the credentials as part of that
+// request, perhaps as a znode's data. Credentials therefore wait until every earlier request has been answered. After a
+// reconnect, they also wait for one reply, which proves that the library has finished sending its watches. Later requests
+// queue up after the credentials. A transaction likewise waits for a reply that opens the multi_gate.
 void c_session::pump() {
   change_servers();
   for (;;) {
@@ -337,7 +341,8 @@ void c_session::report_session(c_handle& handle, zhandle_t* zh, const session_no
     const std::scoped_lock delivering(delivery_);
     {
       const std::scoped_lock lock(mutex_);
-      // The library mistakes ClickHouse Keeper's rejection for a session. The handshake's deadline replaces the handle.
+      // A ClickHouse Keeper that cannot serve replies with a special session ID, which the library takes for a real session.
+      // Ignore this handle from now on. on_deadline() will replace it.
       if (notice.session_id == wire::keeper_rejection_session && !settled_) handle.retired = true;
       if (handle.retired || over_) return;
       // The client has already left this connection. The next one will be reported.
@@ -473,8 +478,8 @@ void c_session::watch_again() {
     {
       const std::scoped_lock lock(mutex_);
       const bool others_first = leaving_ || left_ || pumping_ || !held_.empty();
-      // A new connection starts with one read. Its reply follows the events of the watches that have fired meanwhile, and
-      // those watches need no read.
+      // Until a new connection has had a reply, only one read restores a watch. The events of the watches that have fired
+      // during the disconnect arrive before that reply, and those watches then need no read.
       const auto most = flushed_ ? most_watched_again_at_once : 1;
       if (closing_ || over_ || !connected_ || others_first || watching_again_ >= most) return;
       next = watches_.next_forgotten();

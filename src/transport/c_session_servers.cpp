@@ -52,7 +52,8 @@ result<void> c_session::set_servers(const std::string& hosts) {
   if (handle != nullptr) {
     const auto at = peer_of(zh);
     const std::scoped_lock lock(mutex_);
-    // If the connection has ended meanwhile, the library has got the list or will get it.
+    // Leave the current server if the new list lacks it. If the connection has ended meanwhile, there is nothing to do,
+    // because the library gets the new list after a disconnect.
     if (connected_ && addresses_changed_ && (!at || !is_listed(addresses_, *at))) leaving_ = true;
     if (--handle->users == 0) idle_.notify_all();
   }
@@ -60,8 +61,9 @@ result<void> c_session::set_servers(const std::string& hosts) {
   return {};
 }
 
-// The library fails the outstanding requests, and starts with the new list. In its own order, it might return to the
-// server that it has left (ZOOKEEPER-2466), which may accept connections without answering.
+// Shuts the connection down, which makes the library fail the outstanding requests. The library then gets a list that starts
+// with the next server. With its old list, the library might return to the server that it has just left (ZOOKEEPER-2466),
+// and that server may accept connections without answering.
 bool c_session::leave_server() {
   if (!is_own_process()) return false;
   c_handle* handle = nullptr;

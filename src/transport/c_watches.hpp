@@ -38,7 +38,8 @@ class c_watches {
 
   /// Returns the watches that the library has to forget after a disconnect.
   [[nodiscard]] std::vector<watched_node> to_forget();
-  /// Schedules a read to confirm every watch. A server may have throttled the library's setWatches, whose reply the library ignores.
+  /// Marks every watch as needing a read that sets it again. A server may have throttled the setWatches request with which
+  /// the library restores the watches, and the library ignores that reply.
   void doubt_all();
   /// Starts the list of the watches that reads have to restore. Each connection starts a new list.
   void begin_again();

@@ -173,8 +173,8 @@ class native_session final : public std::enable_shared_from_this<native_session>
   bool has_logged_tls_ = false;  // A TLS failure was logged although `has_paused_` is set.
   scheduler::timer timer_ = 0;
   std::uint64_t timer_generation_ = 0;
-  // These handlers may own the session, so the pointer is weak. The timer of the phase `closing` owns them, so that they are
-  // freed even if the scheduler ends first.
+  // The callbacks of close(). They may own the session, so a strong pointer here would form a cycle. The timer of the phase
+  // `closing` owns them instead, so that they are freed even if the scheduler is destroyed before that timer fires.
   std::weak_ptr<handlers> close_handlers_;
 };
 

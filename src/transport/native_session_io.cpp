@@ -53,7 +53,8 @@ unique_function<void()> native_session::flush_task(const link& on, send_buffer::
   return [weak = weak_from_this(), to = std::weak_ptr(on), which] {
     const auto self = weak.lock();
     if (!self || !self->is_own_process()) return;
-    // A batch of handlers may outlive the client and its scheduler. Nothing is lost then, because close() sends the unsent bytes.
+    // This task may run at the end of a batch of handlers, after the client and its scheduler have been destroyed. The task
+    // then does nothing, which loses no request, because close() has sent the remaining bytes.
     const std::scoped_lock not_closed(self->mailbox_->mutex);
     const auto there = self->mailbox_->clock != nullptr ? to.lock() : nullptr;
     if (!there) return;
@@ -102,7 +103,7 @@ void native_session::read() {
   const auto got = on->wire->read(room->data(), room->size());
   if (got.over) {
     auto why = on->wire->end_reason();
-    // The advice applies only if the server has accepted the TCP connection.
+    // Suggest causes only if the server has accepted the TCP connection and then closed it during the handshake.
     if (why.cause == cause::closed && !protocol_.connected() && !options_.tls)
       why.text +=
           " before the handshake response; check whether this port requires TLS, or the server has no quorum, is "
@@ -176,7 +177,8 @@ void native_session::on_arrival(const protocol::arrival& what, time_point now) {
                    "enforces (sessionRequireClientSASLAuth or enforce.auth.enabled)"});
     return to_sink([&](sink& to) { fail(to, {what.of}, errc::auth_failed, now); });
   }
-  // Reconnects, because later replies would arrive without the events of these watches, and a stale cache would seem current.
+  // The server has not restored the watches, so reconnect. Otherwise, later replies would arrive without the events of those
+  // watches, and a stale cache would seem current.
   if (what.header.xid == wire::xid_set_watches && what.header.code == errc::throttled) {
     lose_connection({cause::closed, "the server throttled the request that restores the watches"});
     return to_sink([&](sink& to) { fail(to, {what.of}, errc::connection_loss, now); });

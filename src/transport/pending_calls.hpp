@@ -18,7 +18,7 @@ namespace zkr::transport {
 struct pending_call {
   std::atomic<c_session*> session{nullptr};
   std::uint64_t ticket = 0;  ///< A serial number, or 0 if the entry is not in use.
-  /// `watch` restores a forgotten watch.
+  /// A `probe` is the read of send_probe(). A `watch` is a read that restores a watch which the library was made to forget.
   enum class kind : std::uint8_t { request, auth, probe, watch } what = kind::request;
   bool in_library = false;
   std::uint64_t epoch = 0;  ///< The multi_gate's epoch when the library got the call.
@@ -29,8 +29,8 @@ struct pending_call {
   enum class watch_use : std::uint8_t { nothing, sets, sets_anyway, ends } watching = watch_use::nothing;
   watched_node at;
   std::unique_ptr<multi_call> multi;  ///< The buffers for a transaction's results.
-  /// It is set when `multi` is fully prepared, and is read before `multi`. The library's own locks order these accesses
-  /// too, but the thread sanitizer is configured to ignore the library.
+  /// Shows the thread sanitizer that the sender's writes to `multi` happen before the completion's reads. The library's own
+  /// locks already order these accesses, but the sanitizer is configured to ignore the library.
   std::atomic<bool> prepared{false};
   pending_call* next_free = nullptr;
 };

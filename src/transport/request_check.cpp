@@ -112,7 +112,7 @@ struct checker {
   }
   errc operator()(const wire::sync_request& of) const { return check_node(of.path); }
   errc operator()(const wire::remove_watches_request& of) const {
-    // The other form (checkWatches) leaves the server's watch in place.
+    // Only removeWatches is supported. The other type of this request, checkWatches, leaves the server's watch in place.
     if (of.type != wire::opcode::remove_watches || of.kind < 1 || of.kind > 3) return errc::unsupported;
     return check_node(of.path);
   }

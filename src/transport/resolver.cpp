@@ -24,7 +24,8 @@ bool is_ipv6(std::string_view text) {
   return inet_pton(AF_INET6, std::string(text.substr(0, text.find('%'))).c_str(), &ignored) == 1;
 }
 
-/// Returns the length of the start of an invalid entry that cannot contain a password: a host, and a numeric port.
+/// Returns how many characters of an invalid entry an error message may quote. The quote ends after the host and a numeric
+/// port, because any other text could be a password.
 std::size_t quotable_length(std::string_view entry) {
   if (is_ipv6(entry)) return entry.size();
   const auto address_end = entry.starts_with('[') ? entry.find_first_not_of("0123456789abcdefABCDEF:.", 1) : 0;
@@ -125,8 +126,9 @@ resolver_answer ask_resolver(const std::string& host) {
   return answer;
 }
 
-/// Whether the full name under which the host was last found no longer exists. The short name cannot show that: if a search domain
-/// always fails, a deleted name looks like a DNS outage. The client would then keep an address that another ensemble may inherit.
+/// Whether the fully qualified name under which the host was last found no longer exists. A lookup of the short name cannot
+/// show that if one of the DNS search domains always fails, because a deleted name then looks like a DNS outage. The client
+/// would keep the old address, which another ensemble may inherit.
 bool was_deleted(const std::string& host) {
   const auto name = canonical_names::of_process().find(host);
   return name && means_unknown_name(ask_resolver(*name).failure);

@@ -20,16 +20,19 @@ namespace zkr::transport {
 /// The class does no I/O. The session's mutex guards it, except where a function says otherwise.
 class send_buffer {
  public:
-  /// With more requests in flight, a system call for each costs more than passing them to the scheduler's thread.
+  /// With more requests in flight than this, the scheduler's thread sends new requests in batches. That is cheaper than one
+  /// system call per request.
   static constexpr std::size_t few_requests = 16;
-  /// Requests also go to the scheduler's thread if a thread submits more than `few_in_a_row`, less than `in_a_row` apart.
+  /// The scheduler's thread also sends the requests if one thread submits more than `few_in_a_row` of them at intervals of
+  /// less than `in_a_row`.
   static constexpr int few_in_a_row = 4;
   static constexpr std::chrono::microseconds in_a_row{10};
-  /// The longest time that a handler's request waits for the later handlers of its batch.
+  /// A request that a handler submits waits for the remaining handlers of the same batch, but at most for this long.
   static constexpr std::chrono::milliseconds longest_hold{1};
-  /// This many bytes are worth a system call, so that the server can begin its work.
+  /// Once this many bytes are waiting, they are sent without waiting for the batch's end, so that the server can begin its
+  /// work.
   static constexpr std::size_t most_held_bytes = 4096;
-  /// After a flood of requests, a connection keeps only one large buffer.
+  /// The second buffer is freed if it has grown beyond this size, so that a connection keeps only one large buffer.
   static constexpr std::size_t largest_spare_bytes = std::size_t{64} << 10U;
 
   /// What starts a flush that does not happen at once.

@@ -33,7 +33,8 @@ std::array<registered, channels>& registry() {
 void receive_on(std::size_t number, const char* line) {
   if (line == nullptr) return;
   auto parsed = parse_log_line(line);
-  // Ignores these lines, because zoo_amulti logs them while its caller holds the multi_gate's lock.
+  // Ignores info and debug lines, and "out of memory". zoo_amulti logs such lines while its caller holds the multi_gate's
+  // lock, so taking the locks below could deadlock.
   if (parsed.level > severity::warning || parsed.text == "out of memory") return;
   auto& entry = registry()[number];
   if (parsed.level == severity::error) entry.close_gates();

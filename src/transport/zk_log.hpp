@@ -27,7 +27,8 @@ struct log_line {
 /// Parses "2026-01-02 03:04:05,678:99(0x7f01):ZOO_WARN@do_io@380: text". Any other line gets the level `info`.
 [[nodiscard]] log_line parse_log_line(std::string_view line);
 
-/// Switches the library's log on, for errors only, if the program has switched it off. The caller must not hold a multi_gate's lock.
+/// Switches the library's log on, for errors only, if the program has switched it off. The multi_gate relies on logged
+/// errors to notice a failed connection. The caller must not hold a multi_gate's lock.
 void keep_errors_logged();
 
 /// Queues log lines for a sink, with a rate limit, because a disconnected handle can log 15,000 lines per second. After

@@ -50,8 +50,8 @@ class attempts {
     last_loss_ = now;
   }
 
-  /// Gives four of five attempts a short time limit, for a quarter of the session timeout. It is called when a server has
-  /// stalled behind what may be a load balancer.
+  /// Gives four of five attempts a short time limit, for the next quarter of the session timeout. It is called after a stall
+  /// at an address that may be a load balancer, which may send further attempts to the same stalled server.
   void begin_fast_retries(time_point now, duration timeout) noexcept {
     if (!retries_fast(now)) fast_attempts_ = 0;
     fast_retries_end_ = now + timeout / 4;
@@ -90,7 +90,8 @@ class attempts {
       return std::min(longest_, is_brief ? std::clamp(4 * fastest_, at.timeout / 80, usual) : usual);
     }
     if (at.now >= at.session_ends) return longest_;
-    // Divides the session's remaining time, so that silent servers leave enough for a working server that is tried last.
+    // Shares the session's remaining time among the untried servers, so that the client reaches the last server in time even
+    // if all others are silent.
     return std::min(longest_, std::max((at.session_ends - at.now) / (untried + 1), least));
   }
 

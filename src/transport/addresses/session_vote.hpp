@@ -21,8 +21,9 @@ class session_vote {
     avoided_until_ = until;
   }
   [[nodiscard]] const std::optional<server_address>& avoided() const noexcept { return avoided_; }
-  /// Records that no majority has called the session expired yet. After three rounds, the avoided server may be tried again,
-  /// because with local sessions there is no majority whenever one of three servers is down.
+  /// Records that no majority has called the session expired yet. After three rounds of attempts, the client may return to
+  /// the server that created the session. Waiting longer may not help: if the servers use local sessions and one of three is
+  /// down, only one server denies the session, and no other can confirm it.
   void tied() noexcept {
     constexpr std::size_t most_rounds = 3;
     if (rounds_ >= most_rounds) avoided_until_ = time_point::min();

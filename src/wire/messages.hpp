@@ -61,7 +61,7 @@ inline constexpr std::int32_t xid_ping = -2;
 inline constexpr std::int32_t xid_auth = -4;
 inline constexpr std::int32_t xid_set_watches = -8;
 
-/// CreateMode's flags. Bit 1 means ephemeral and bit 2 sequential only for the values 0 to 3.
+/// The flags of Java's CreateMode. Only the values 0 to 3 form a bit mask, in which 1 means ephemeral and 2 sequential.
 enum class create_flags : std::int32_t {
   persistent = 0,
   ephemeral = 1,

@@ -6,8 +6,8 @@ namespace zkr::wire {
 
 namespace {
 
-// Each item takes at least its length fields. These sizes keep a hostile count from reserving more than the
-// frame can hold.
+// The smallest encoded size of each kind of list item. plausible() uses these sizes to cap a list's count, so that a hostile
+// count cannot reserve memory for more items than the frame can hold.
 constexpr std::size_t smallest_string = 4;
 constexpr std::size_t smallest_acl_entry = 12;
 

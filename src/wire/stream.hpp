@@ -43,7 +43,8 @@ class stream {
   virtual void when_writable(handler then) = 0;
   [[nodiscard]] virtual progress read(char* into, std::size_t size) = 0;
   [[nodiscard]] virtual progress write(std::string_view bytes) = 0;
-  /// Whether the connection has ended before its next byte. The call may consume that byte, so close the stream afterwards.
+  /// Whether the connection has ended and no byte is left to read. The call may consume a byte, so close the stream
+  /// afterwards.
   [[nodiscard]] virtual bool peer_has_closed() {
     char first = 0;
     return read(&first, 1).over;

@@ -111,9 +111,9 @@ class tcp_stream final : public stream, public std::enable_shared_from_this<tcp_
     const std::scoped_lock lock(writing_);
     if (!std::exchange(open_, false)) return;
     ::shutdown(socket_.native_handle(), SHUT_WR);
-    // Unread bytes would make the kernel send a reset, which can overtake the last reply. MSG_TRUNC discards them
-    // without a copy (see tcp(7)), so a client that sends garbage costs the others little. Memory checkers do not know
-    // that flag, so the call gets a real buffer.
+    // Discard the unread bytes, because the kernel would otherwise send a reset, which can overtake the last reply.
+    // MSG_TRUNC avoids the copy (see tcp(7)), so a client that sends garbage takes little time from other clients. Memory
+    // checkers do not know that flag, so the call gets a real buffer.
     std::array<char, std::size_t{32} << 10U> unread;
     (void)::recv(socket_.native_handle(), unread.data(), unread.size(), MSG_TRUNC | MSG_DONTWAIT);
     socket_.close();

@@ -26,7 +26,7 @@ struct tls_setup {
 class tls_wrapper {
  public:
   virtual ~tls_wrapper() = default;
-  /// The peer's certificate must match `name`. If `name` is empty, any name is accepted.
+  /// On a client, the server's certificate must match `name`, unless `check_names` is off. A server ignores `name`.
   [[nodiscard]] virtual std::shared_ptr<stream> wrap(std::shared_ptr<stream> plain, const std::string& name) = 0;
 
  protected:

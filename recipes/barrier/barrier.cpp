@@ -51,7 +51,7 @@ class barrier_change_machine final : public settled_machine {
   const std::string guard_stem_;  // the part of a guard's name that precedes the UUID
   std::string guard_;             // It is empty unless the guard may exist.
   /// The guards of other calls that the first listing showed and that still exist. A guard that appears later belongs to a
-  /// concurrent call. It is not deleted, so that concurrent calls do not interrupt each other forever.
+  /// concurrent call. We keep such a guard, because concurrent calls could otherwise interrupt each other forever.
   std::optional<std::vector<std::string>> earlier_guards_;
   bool needs_parents_ = false;
   bool is_changing_ = false;  // A transaction that changes the barrier has not been answered.
@@ -68,8 +68,8 @@ void barrier_change_machine::begin() {
   enter("guarding");
   if (needs_parents_) make_directory(parent_, {.mode = create_mode::persistent, .acl = options_.parent_acl});
   guard_ = join_path(parent_, guard_stem_ + uuid());
-  // Creating and deleting a probe znode tests the parent's ACL. The transaction thus creates no guard that we could not
-  // delete.
+  // The transaction first creates and deletes a probe znode. So it fails if the parent's ACL would not let us delete the
+  // guard.
   const auto probe = guard_ + "-probe";
   transaction writes;
   writes.create(probe, {}, {.acl = options_.acl}).remove(probe);
@@ -149,13 +149,13 @@ void barrier_change_machine::leave() {
   end();
 }
 
-/// Serializes one client's calls on a path, in the order of their requests. The call that holds the turn may proceed.
+/// Makes one client's calls on a barrier run one at a time, in order. An object stands for the turn of the running call.
 class call_turn {
  public:
-  /// Starts a call. It returns true if the call keeps its turn, and will call pass().
+  /// Starts a call. It returns true if the call goes on running. The call must then invoke pass() when it ends.
   using starter = unique_function<bool(const call_turn&)>;
 
-  /// Calls `start` inside this call if no other call has the turn, and otherwise inside a later pass().
+  /// Runs `start` immediately if no other call has the turn. Otherwise a later pass() runs `start`.
   static void request(const operations& client, std::string path, starter start) {
     call_turn turn(per_client<all_queues>(client), std::move(path));
     {
@@ -178,8 +178,8 @@ class call_turn {
   using queue = std::deque<starter>;
   struct all_queues {
     std::mutex mutex;  // It also guards the queues.
-    /// The call_turn objects own the queues. The client owns this map, and the waiting calls own the client, so a shared_ptr
-    /// here would form a cycle.
+    /// The call_turn objects own the queues. A shared_ptr here would form a cycle: the client owns this map, a queue owns its
+    /// waiting calls, and those calls own the client.
     std::map<std::string, std::weak_ptr<queue>> by_path;
   };
 
@@ -225,7 +225,8 @@ void begin_barrier_call(const operations& client, const barrier_options& options
                         handler<void> done, call_options wait) {
   if (auto why = why_no_barrier(client, options.path)) return done(*std::move(why));
   if (goal && !wait.timeout) wait.timeout = recipes::default_timeout;
-  const auto given = std::make_shared<std::optional<recipes::call_turn>>();  // Passes the turn to a set or a lift.
+  // `on_turn` stores this call's turn here. A set or a lift takes the turn out, and keeps it until the call ends.
+  const auto given = std::make_shared<std::optional<recipes::call_turn>>();
   auto start = [client, options, goal, given, until = detail::deadline(client, wait),
                 open = goal ? recipes::keep_open(client) : nullptr,
                 done = std::move(done)](const result<void>& waited) mutable {

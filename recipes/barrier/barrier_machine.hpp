@@ -14,7 +14,7 @@ class barrier_machine final : public settled_machine {
  private:
   /// Reads the barrier's znode after a write barrier, so that even a lagging server shows every set() that has succeeded.
   ///
-  /// A read sets its watch only if the znode exists. It needs the READ permission, without which servers send no events either
+  /// Unlike `exists`, a read sets no watch on a missing znode. A read needs the READ permission, but so do watch events
   /// (CVE-2024-23944).
   void begin() override {
     enter("looking");

@@ -13,7 +13,7 @@ namespace zkr::recipes {
 /// the same host can prove that the process is dead.
 struct incarnation {
   std::string boot_id;        ///< The kernel's boot ID, which changes with every boot.
-  std::string host;           ///< Distinguishes clones of a running machine, if they have different host names.
+  std::string host;           ///< The host name. It can tell apart clones of a running machine.
   std::string pid_namespace;  ///< "pid:[4026531836]"
   std::int64_t pid = 0;
   std::int64_t start_time = 0;  ///< Clock ticks since the boot.

@@ -96,8 +96,8 @@ void change_reader_machine::on_tree_event(const watch_fired& fired) {
   if (fired.path != path()) {
     if (parent_path(fired.path) != path()) return;
     const std::string name(node_name(fired.path));
-    // Count only notifications. Any other child makes the counts differ from the directory's stat, so on_checked() lists the
-    // directory, and that listing reports the unexpected name.
+    // Count only notifications. If any other child is created, our counts disagree with the directory's stat. on_checked()
+    // then lists the directory, and reports the unexpected name.
     if (sequence_of(name, settings_.prefix)) {
       const bool exists = announced_.exists[name] = fired.type == watch_event_type::created;
       ++(exists ? announced_.creations : announced_.deletions);
@@ -115,7 +115,7 @@ void change_reader_machine::on_checked(settled<stat_t> directory) {
   const bool accounted_for = directory && directory->czxid == directory_ &&
                              twice_creations(*directory) == twice_creations(listed_stat_) + 2 * events.creations &&
                              static_cast<std::uint32_t>(directory->num_children) == children;
-  // If the watch has failed meanwhile, a listing has to set a child watch.
+  // If the persistent watch has failed meanwhile, list the directory too, because a listing sets a child watch.
   if (!accounted_for || tree_watch_ != tree_watch::set) return list();
   round_is_due_ = false;
   listed_stat_ = *directory;
@@ -150,7 +150,7 @@ void change_reader_machine::on_listed(settled<child_list> all) {
   ask(check_exists{path(), true}, &change_reader_machine::on_directory, &change_reader_machine::on_watch);
 }
 
-/// Lists the directory again after a write barrier, because it looks older than what was reported. The server may be lagging.
+/// Lists the directory again after a write barrier. The last listing was older than our last report, so the server may lag.
 void change_reader_machine::list_after_barrier() {
   forget_listing();
   follows_barrier_ = true;
@@ -228,7 +228,7 @@ void change_reader_machine::on_read(const std::string& name, settled<node> seen)
   if (--reading_ == 0) failure_ ? read_again_later() : report_changes();
 }
 
-/// Postpones all new notifications after a failed read, because the unread notification may precede the others.
+/// Postpones all new notifications, because one of them could not be read. That one may have to be reported first.
 void change_reader_machine::read_again_later() {
   for (const auto& one : std::exchange(found_, {})) listed_.erase(one.what.name);
   if (const auto why = std::exchange(failure_, std::nullopt)) refused(*why);
@@ -242,13 +242,13 @@ void change_reader_machine::report_changes() {
   if (!found_.empty()) last_ = found_.back().at;
   found_.clear();
   if (news.may_have_missed || !news.changes.empty()) tell(std::move(news));
-  // The error gets a report of its own, because a handler may skip a report that has a problem, and would lose its changes.
+  // Report the error on its own. A handler may skip any report that has an error, and would miss the changes in it.
   if (unreadable_) tell({.problem = std::exchange(unreadable_, std::nullopt)});
   remove_old();
   end_round();
 }
 
-/// Whether the number of children created since the last report differs from the number found. Updates `creations_`.
+/// Whether the children created since the last report differ in number from the new notifications. Updates `creations_`.
 bool change_reader_machine::may_have_missed_changes() {
   const auto listed_creations = twice_creations(listed_stat_);
   if (!creations_) {
@@ -261,8 +261,8 @@ bool change_reader_machine::may_have_missed_changes() {
   return static_cast<std::size_t>(twice) != 2 * found_.size();
 }
 
-/// Deletes expired notifications. It waits until there are enough for a batch, because every reader of the directory sends
-/// the same transaction.
+/// Deletes expired notifications, but only once there are enough for a batch. Batches save requests, because every reader of
+/// the directory sends the same deletions.
 void change_reader_machine::remove_old() {
   if (!settings_.retention || removing_) return;
   const auto newest = std::max_element(listed_.begin(), listed_.end(),

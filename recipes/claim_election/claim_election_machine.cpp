@@ -118,8 +118,8 @@ void claim_election_machine::make_claim() {
     auto guard = guard_.emplace(options_.epoch_path, uuid()).creation(options_.acl);
     writes.create(std::move(guard.path), "", std::move(guard.options));
   }
-  // The claim raises the epoch's version, so that a delayed copy fails. Such a copy would create a leader znode that no
-  // campaign owns, and the election would have no leader.
+  // The claim raises the epoch znode's version, so a delayed copy of the claim fails. Otherwise the copy could create a
+  // leader znode that no campaign owns, and the election would have no leader.
   send_write(commit{std::move(writes)}, late_copy::raise_version(options_.epoch_path, attempt_.version),
              &claim_election_machine::on_claimed, &claim_election_machine::settle);
 }
@@ -150,12 +150,12 @@ void claim_election_machine::on_claimed(settled<committed> results) {
   prepare();
 }
 
-/// Finds out whether a claim whose reply was lost has been applied. Kafka's znodes leave no room for a marker znode, so the
-/// claim is recognised by the leader znode and the epoch together.
+/// Finds out whether a claim whose reply was lost has been applied. Kafka's format has no room for a marker znode that would
+/// show this. So we recognize our claim by reading both the leader znode and the epoch znode.
 void claim_election_machine::settle() {
   ask<read_operation>(read_node{options_.epoch_path}, &claim_election_machine::on_epoch);
-  // Check that our guard znode exists, because only_while() relies on it. The leader znode alone does not prove that,
-  // because another campaign of this client may have created it, with the same data but a different guard.
+  // Check that our guard znode exists, because transactions that use only_while() check the guard. Finding the leader znode
+  // is not enough: another campaign of this client may have created it, with the same data but another guard.
   if (guard_) {
     ask_behind(check_exists{guard_->path()},
                [this](settled<stat_t> found) { attempt_.lacks_guard = found.is(errc::no_node); });
@@ -166,8 +166,8 @@ void claim_election_machine::settle() {
 
 void claim_election_machine::on_settled(settled<node> found) {
   claiming_ = false;
-  // Take over the leader znode if it belongs to our session and no campaign owns it yet. Such a znode must come from a claim
-  // whose reply was lost, which either we or another campaign of this client sent.
+  // Take over the leader znode if our session owns it and no campaign has taken it yet. Such a znode comes from a claim whose
+  // reply was lost. The claim may be ours, or that of another campaign of this client.
   if (!found || found->stat.ephemeral_owner != session_id() || !claims_->take(session_id(), found->stat.czxid)) {
     if (found || found.is(errc::no_node)) discard_guard();
     return on_looked(found);
@@ -277,7 +277,7 @@ void claim_election_machine::on_examined(settled<stat_t> found) {
   resign();
 }
 
-/// Recreates a deleted epoch znode, because the resignation has to check its version.
+/// Recreates a deleted epoch znode, because the transaction that resigns has to check that znode's version.
 void claim_election_machine::repair() {
   enter("repairing");
   make_parents_of(options_.epoch_path);

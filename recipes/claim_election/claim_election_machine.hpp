@@ -15,8 +15,8 @@ namespace zkr::recipes {
 /// Whether a campaign waits to become leader, or returns the current leader (`get_or_become_leader`).
 enum class campaign_mode { wait, try_once };
 
-/// One campaign for an ephemeral znode with a fixed name, and its epoch. The state table in PROTOCOL.md uses the names
-/// of this class's states and handlers.
+/// One campaign, which tries to create the ephemeral leader znode and to increment the epoch. The state table in PROTOCOL.md
+/// uses the names of this class's states and handlers.
 class claim_election_machine final : public settled_machine {
  public:
   /// Emitted if a campaign with campaign_mode::try_once finds a leader. `text` is the leader's ID, and `number` its token.
@@ -35,7 +35,7 @@ class claim_election_machine final : public settled_machine {
     stat_t stat;
     std::optional<std::int64_t> value;  // unset if the data is not a valid epoch
   };
-  /// The write that the last claim makes to the epoch znode, if it is applied.
+  /// Describes how our latest claim (the transaction that creates the leader znode) tries to change the epoch znode.
   struct attempt {
     std::int64_t value = 0;
     std::int32_t version = 0;     // the version before the write
@@ -98,7 +98,7 @@ class claim_election_machine final : public settled_machine {
   bool may_guard_ = true;            // false once the server has rejected the creation of a guard
   std::int32_t node_version_ = 0;    // the version of our leader znode
   bool claiming_ = false;            // the outcome of the last claim is not known yet
-  bool leading_ = false;             // a grant was requested, and the resignation has not begun
+  bool leading_ = false;             // we have requested the leadership, and have not begun to resign
   bool needs_parents_ = false;       // the claim failed because the leader znode's parent is missing
   bool maybe_resigned_ = false;      // a resignation's reply was lost
   bool reported_ = false;            // a rejected resignation has been reported

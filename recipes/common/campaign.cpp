@@ -49,7 +49,7 @@ class healthy_campaign : public std::enable_shared_from_this<healthy_campaign> {
 
   void on_campaign_end(result<leadership> won) {
     if (won && health_.healthy()) return done_(leadership(zkr::detail::make_watched(*std::move(won), health_)));
-    // A candidate that has won while it was unhealthy resigns, because `won` is destroyed.
+    // If the candidate has won while it was unhealthy, this function drops `won`, which resigns the leadership.
     const bool withdrew = won || (won.error().code() == errc::cancelled && !deadline_.stop().stop_requested());
     if (!withdrew) return done_(std::move(won));
     await_health();

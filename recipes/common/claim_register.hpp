@@ -11,8 +11,8 @@ namespace zkr::recipes {
 
 /// Records which ephemeral znodes of one client already belong to a campaign or a registration.
 ///
-/// A machine that has lost the reply to its create recognises the znode by the owning session. Two machines of one
-/// client would both recognise it, so the znode belongs to the first one that calls take().
+/// If the reply to a create is lost, the state machine accepts a znode as its own if its session owns the znode. But two
+/// state machines of one client share that session. So the znode belongs to the first one that calls take().
 ///
 /// The register also remembers each write of a registration whose reply was lost, with the path and version that the write
 /// expects. The server may still apply such a write after its registration has ended.

@@ -10,7 +10,7 @@ namespace {
 
 /// One backoff pause takes at most the call's timeout divided by this number.
 constexpr int pauses_per_timeout = 8;
-/// The backoff counts at most this duration for one attempt. A slower attempt has waited for something else, such as a
+/// The backoff assumes that an attempt took at most this long. A slower attempt has waited for something else, such as a
 /// reconnect.
 constexpr duration longest_attempt = std::chrono::milliseconds(200);
 

@@ -15,9 +15,10 @@ namespace zkr::recipes {
 
 /// The values that a subscriber receives if its executor falls behind.
 enum class report_mode : std::uint8_t {
-  each,       ///< All values, in order.
-  latest,     ///< The value that is current when a report runs, unless the subscriber has already received it.
-  coalesced,  ///< Like `latest`, and at most one report waits. Use it if the source does not wait for that executor.
+  each,    ///< All values, in order.
+  latest,  ///< The value that is current when a report runs, unless the subscriber has already received it.
+  /// Like `latest`, but at most one report is queued. Use this mode if new values do not wait for the subscriber's executor.
+  coalesced,
 };
 
 /// Holds the current value of a view, and reports it to subscribers on their executors. It is thread-safe, but with
@@ -66,7 +67,6 @@ class publisher {
     for (const auto& one : all) report(one);
   }
 
-  /// Calls store() and notify().
   void publish(T next) {
     store(std::make_shared<const T>(std::move(next)));
     notify();
@@ -82,7 +82,7 @@ class publisher {
     std::shared_ptr<const T> last;  ///< Only the subscriber's strand uses it.
   };
 
-  /// A report that waits for its executor shares this state, because it can outlive the publisher.
+  /// The publisher shares this state with the reports that are queued on executors, because they can outlive the publisher.
   struct state {
     explicit state(std::shared_ptr<const T> first) : value(std::move(first)) {}
 

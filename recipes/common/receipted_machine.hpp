@@ -18,7 +18,7 @@ struct receipt_settings {
   std::string path;       ///< For errors.
   std::string directory;  ///< The parent of a new receipt.
   acl_list acl = {};      ///< The ACL of a new receipt.
-  /// The transaction raises a version that it checks, so the servers cannot apply it twice even without the receipt.
+  /// Whether the transaction checks and raises a znode's version. It then cannot be applied twice, even without a receipt.
   bool raises_version = false;
 };
 
@@ -33,8 +33,8 @@ class receipted_machine : public settled_machine {
   [[nodiscard]] virtual transaction writes() = 0;
   /// `results` come from commit_once(). The last one is the receipt's.
   virtual void on_applied(const committed& results) = 0;
-  /// Called if the server rejects the transaction. It must end the machine or call attempt() again. `at` is the index
-  /// of the failed operation in writes(), or their count if the receipt's operation failed.
+  /// Called if the server rejects the transaction. It must end the machine or call attempt() again. `at` is the index of the
+  /// failed operation. The receipt's operation comes after those of writes().
   virtual void on_refused(const error& why, std::size_t at) = 0;
 
   void attempt();

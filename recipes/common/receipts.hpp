@@ -9,8 +9,8 @@
 
 namespace zkr::recipes {
 
-/// A marker znode. It is ephemeral, and only one write at a time uses it, so its version shows whether that write's
-/// last transaction was applied.
+/// An ephemeral marker znode, which a transaction writes together with the real data. Only one call uses the marker at a
+/// time, so the marker's version shows whether that call's last transaction was applied.
 struct receipt {
   std::string path;
   stat_t stat;  ///< After the last write that is known to have been applied.

@@ -10,7 +10,7 @@ struct term_settings {
   campaign_starter campaign;
   call_options wait;  ///< Limits the whole loop.
   time_limit stop_grace;
-  bool reports_losses = true;  ///< False for an election inside another recipe, which is not the application's concern.
+  bool reports_losses = true;  ///< False if another recipe uses the election internally.
 };
 
 /// See leader_election::run().

@@ -6,8 +6,8 @@
 
 namespace zkr::recipes {
 
-/// Wraps the handler of a call that accepts work, so that it runs on the client's executor. If `done` is empty, a failure goes
-/// to the client's observer, because nothing else would tell the application that the work is lost.
+/// Wraps the completion handler of a call that submits work, so that the handler runs on the client's executor. If `done` is
+/// empty, a failure goes to the client's observer. Otherwise the application would never learn that the work is lost.
 template <typename T>
 [[nodiscard]] handler<T> answer_or_report(const operations& client, handler<T> done) {
   if (done) return on_handlers(client, std::move(done));

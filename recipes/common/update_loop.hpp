@@ -7,13 +7,13 @@
 
 namespace zkr::recipes {
 
-/// Reads a versioned_node, computes new data, and writes it, retrying whenever another client wrote first. It creates a
-/// missing znode. The result is the znode as it was written, or as it was read if there was no change.
+/// Reads a versioned_node, computes new data, and writes that data. If another client has written first, the loop starts
+/// again. A missing znode is created. The result is the znode after the write, or after the read if nothing had to change.
 class update_loop final : public zkr::detail::multi_step_operation<node> {
  public:
   /// The loop calls these functions on its strand.
   struct hooks {
-    /// Called before each attempt, when no earlier attempt can be applied. It returns how long to pause first.
+    /// Returns how long to pause before the next attempt. It is called once no earlier attempt can still be applied.
     unique_function<duration()> prepare;
     /// Computes the new data, and passes it to `resume` on the strand. Destroying `resume` without a call abandons the loop.
     unique_function<void(const node& seen, unique_function<void(versioned_node::next_data)> resume)> change;

@@ -26,7 +26,7 @@ class update_queue {
  public:
   explicit update_queue(versioned_node& of);
 
-  /// `how` and `done` run on the strand, and `how` never after `done`. `wait` must have a timeout.
+  /// `how` and `done` run on the strand. `how` never runs after `done`. `wait` must have a timeout.
   void add(versioned_node::change how, update_kind kind, handler<node> done, const call_options& wait);
 
  private:
@@ -46,7 +46,8 @@ class update_queue {
   versioned_node& of_;
   const operations steps_;
   const std::size_t calls_per_attempt_;
-  std::list<std::weak_ptr<call>> calls_;     // Each call's timer owns it, so that an executor can discard its handler.
+  // The pointers are weak, because each call is owned by its timer. That lets an executor discard the call's handler.
+  std::list<std::weak_ptr<call>> calls_;
   std::stop_source stop_{std::nostopstate};  // Stops the running loop. It has no stop state between loops.
 };
 
@@ -57,12 +58,12 @@ using maybe_stat = std::optional<stat_t>;
 }  // namespace
 
 struct update_queue::call {
-  /// The calls that the current attempt serves are the first ones in the queue.
+  /// How a call relates to the current attempt to read and write. An attempt serves the calls at the front of the queue.
   enum class stage : std::uint8_t {
     waiting,    ///< The attempt's read may be older than the call.
     reading,    ///< The attempt began after the call.
     writing,    ///< The attempt's write includes the call's change.
-    depending,  ///< The call changes nothing, but its outcome holds only if the write is applied.
+    depending,  ///< The call changes nothing, but its result is valid only if the attempt's write is applied.
     over
   };
 
@@ -193,7 +194,8 @@ void update_queue::give_up(call& one, errc why) {
 
 void update_queue::finish(call& one, result<node> outcome) {
   one.at = call::stage::over;
-  const auto used = std::move(one.how);  // The timer may destroy the call on another thread.
+  // Destroy the update function here. Otherwise the timer might destroy it, with the call, on another thread.
+  const auto used = std::move(one.how);
   if (auto stop_timer = std::exchange(one.stop_timer, nullptr)) stop_timer({});
   std::exchange(one.done, nullptr)(std::move(outcome));
 }
@@ -245,7 +247,8 @@ void versioned_node::async_try_write(std::string data, const stat_t& seen, handl
 result<node> versioned_node::update(change how, update_kind kind, call_options wait) {
   if (auto refusal = why_refused()) return *std::move(refusal);
   if (!wait.timeout) wait.timeout = default_timeout;
-  // A read bypasses the queue, where it would wait for other threads' calls, unless it has to follow an asynchronous write.
+  // A read bypasses the queue, to avoid waiting for other threads' calls. But it must follow any unfinished asynchronous
+  // write.
   if (!settings_.merges || (kind == update_kind::read && async_writes_ == 0))
     return update_here(how, kind, std::move(wait));
   return block_on<node>(client_, settings_.recipe,

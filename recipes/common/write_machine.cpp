@@ -15,9 +15,9 @@ transaction write_machine::writes() {
   transaction all;
   value_at_ = set_at(all, settings_.path, settings_.data, settings_.seen.version);
   value_operations_ = all.operations().size();
-  // If the value's znode may be a container, add a permanent child. The server would otherwise delete the container, and the
-  // value with it, once it has no children. A stat does not show the mode, so we assume a container if the znode is empty,
-  // was never written, and has had children.
+  // If the value's znode may be a container, give it a permanent child. Otherwise the server would delete the container, and
+  // thus the value, once it has no children. A stat does not show whether a znode is a container. We assume that it is one if
+  // it has no data, was never written, and has had children.
   const bool may_be_container =
       settings_.seen.version == 0 && settings_.seen.data_length == 0 && settings_.seen.cversion != 0;
   if (may_be_container) all.create(join_path(settings_.path, "keep-" + uuid()), {}, {.acl = settings_.acl});

@@ -14,13 +14,13 @@ namespace zkr::recipes {
 
 /// Tells how far a cache has caught up while events keep arriving. PROTOCOL.md has the argument.
 ///
-/// Requests are grouped into numbered *waves*. A request that a reply causes joins the wave of that reply. A request that a
-/// watch event causes joins the current wave until that wave has its first reply, and the next wave afterwards. So every
-/// wave ends, even if other clients never stop writing.
+/// Requests are grouped into numbered *waves*. If a reply causes a new request, that request joins the reply's wave. If a
+/// watch event causes a request, the request joins the current wave, unless that wave already has a reply. In that case it
+/// joins the next wave. So every wave ends, even if other clients never stop writing.
 class read_waves {
  public:
   using number = std::uint64_t;
-  /// The cache has applied the events of all waves (groups of requests) up to `wave`, and so has every change up to `zxid`.
+  /// All groups of requests up to number `wave` are complete, so the cache has every change up to `zxid`.
   struct progress {
     number wave = 0;
     std::int64_t zxid = 0;
@@ -48,12 +48,11 @@ class read_waves {
     is_closed_ = true;
     --of(in).requests;
   }
-  /// Records that a request of wave (group of requests) `in` was retried. The retry may be answered after requests of the
-  /// next wave, and then skips the znodes that the next wave is still reading. So wave `in` counts as complete only when the
-  /// next wave is complete too.
+  /// Records that a request in the group `in` was retried. The retry may be answered after requests of the next group, and
+  /// then skips the znodes that the next group is still reading. So group `in` is complete only when the next group is too.
   void retried(number in) noexcept { of(in).has_retries = true; }
 
-  /// If all requests of the current wave have their replies, starts the next wave and returns how far the cache has caught up.
+  /// If the current group of requests is fully answered, starts the next group and returns how far the cache has caught up.
   [[nodiscard]] std::optional<progress> advance(std::int64_t seen) noexcept {
     if (current_.requests != 0) return std::nullopt;
     const bool idle = is_idle();
@@ -78,16 +77,17 @@ class read_waves {
   wave current_;
   wave next_;
   bool is_closed_ = false;
-  std::optional<std::int64_t> mark_;  ///< The highest zxid that was seen before the first event of the next wave.
+  /// The highest zxid that any reply had shown when the next group of requests got its first request.
+  std::optional<std::int64_t> mark_;
   std::optional<progress> previous_;
 };
 
 /// A cache's state. The machine writes it and cache_hub reads it, both on the client's inner strand.
 struct cache_view {
   tree_snapshot shown;
-  /// The cache has caught up: `shown` includes every change that the server has reported so far.
+  /// Whether the cache has caught up, so that `shown` includes every change that the server has reported.
   bool settled = false;
-  read_waves::number open_wave = 0;  ///< The newest wave (group of requests) that an event can have joined.
+  read_waves::number open_wave = 0;  ///< The newest group of requests that a watch event may have caused.
   /// How far `shown` has caught up. Unlike `shown.as_of`, this zxid always comes from the current session.
   read_waves::progress reached;
 };

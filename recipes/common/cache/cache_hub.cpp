@@ -64,8 +64,8 @@ void cache_hub::catch_up(std::int64_t zxid, waits_for what, handler<void> done, 
   }
   if (has_it) return done({});
   if (!wait.timeout) wait.timeout = default_timeout;
-  // Sends a write barrier. The watch events for all earlier commits arrive before the barrier's reply, in the same session.
-  // So the snapshot has those commits once the reads that these events have caused are complete.
+  // Send a write barrier. The watch events for all earlier commits arrive before the barrier's reply, in the same session.
+  // Each event causes reads. Once those reads are complete, the snapshot includes all earlier commits.
   limit(client_, settings_.recipe, std::move(done), wait,
         [self = shared_from_this(), what, wait](handler<void> answer) {
           auto after_barrier = [self, what, answer = std::move(answer)](result<void> how) mutable {
@@ -178,7 +178,7 @@ void cache_hub::on_wait_ended(const error& why) {
 void cache_hub::on_finish() {
   {
     const std::scoped_lock lock(mutex_);
-    // A cache without watches keeps its loaded tree, because the machine may finish before the caller begins to wait.
+    // If a cache without watches has loaded its tree, finishing is no error. Its caller may not have begun to wait yet.
     if (!ended_ && settings_.watch == cache_watch::nothing && has_loaded(*current())) return;
     if (!ended_) ended_.emplace(errc::closed, settings_.recipe, settings_.path);
     view_->shown.problem = ended_;

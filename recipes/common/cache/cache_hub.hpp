@@ -21,7 +21,6 @@ class cache_hub final : public driver::listener, public std::enable_shared_from_
   /// @param invalid An error in the options, which start() returns.
   cache_hub(operations client, cache_settings settings, std::optional<error> invalid = std::nullopt);
 
-  /// Starts following the tree.
   void begin();
   /// Validates the options, calls begin(), and waits until the cache is fresh.
   void start(handler<void> done, call_options wait);
@@ -51,7 +50,7 @@ class cache_hub final : public driver::listener, public std::enable_shared_from_
   enum class waits_for {
     fresh,
     settled,  ///< Waits for a wave (group of requests) to complete. Used only on the client's inner strand.
-    /// A call of refresh() waits for the machine to begin comparing the tree with the server, and then changes to `settled`.
+    /// refresh() waits until the machine begins to compare the tree with the server. The wait then becomes a `settled` wait.
     /// Used only on the client's inner strand.
     compared,
   };
@@ -85,7 +84,7 @@ class cache_hub final : public driver::listener, public std::enable_shared_from_
   const std::shared_ptr<cache_view> view_;  // on the client's inner strand
 };
 
-/// The state of a public cache object. Its destructor stops the hub, which background work would otherwise keep alive.
+/// The state of a public cache object. The destructor stops the hub, because background work would keep the hub alive.
 struct cache_handle {
   explicit cache_handle(operations client, cache_settings settings, std::optional<error> invalid = std::nullopt)
       : hub(std::make_shared<cache_hub>(std::move(client), std::move(settings), std::move(invalid))) {}

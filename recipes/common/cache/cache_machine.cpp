@@ -176,15 +176,15 @@ bool cache_machine::is_being_read(const std::string& path) const {
   });
 }
 
-/// Whether a group has a child watch in addition to its recursive watch, which is silent about unreadable members. The
-/// child watch costs a listing per change, so a large group has it only once such a member is known.
+/// Whether the cache of a group needs a child watch, because the recursive watch does not report unreadable members. A child
+/// watch costs one listing per change. So a large group gets one only after an unreadable member has been found.
 bool cache_machine::needs_member_watch() const {
   return settings_.members && watch_by_ == cache_watch::whole_tree &&
          (known_.size() <= most_listed_members + 1 || !refused_.empty());
 }
 
-/// Queues a listing that sets the group's child watch, if that watch is needed but missing, as after the group's znode was
-/// created. The cache does not count as caught up until that listing has its reply.
+/// Queues a listing that sets the group's child watch, if that watch is needed but missing. This happens, for example, after
+/// the group's znode was created. The cache does not count as caught up until the listing has its reply.
 void cache_machine::keep_member_watch() {
   if (stage_ != stage::following || !connected_ || root_lists_ != 0 || !needs_member_watch()) return;
   const auto& root = settings_.path;
@@ -195,7 +195,7 @@ void cache_machine::keep_member_watch() {
 /// Queues the requests that compare a znode and its descendants with the server.
 void cache_machine::compare(const std::string& path) {
   const bool lists = listed_with(path);
-  // If a watch covers the znode's data, a listing is enough, because its stat reveals a missed change.
+  // If the znode has a data watch, a listing is enough. The stat in the listing's reply reveals any missed change of data.
   const bool list_is_enough =
       (settings_.members && is_root(path)) || (of_nodes_.contains(path) && known_.find(path) != nullptr);
   if (!lists || !list_is_enough) want(kind::read, path, reach::everything);
@@ -223,14 +223,14 @@ void cache_machine::enqueue(query next) {
   wanted_.push_back(std::move(next));
 }
 
-/// Queues a read that confirms a deletion, behind the pending reads of new znodes. If a client creates one znode and then
-/// deletes another, no snapshot then lacks both.
+/// Queues a read that confirms a deletion. The read follows the pending reads of new znodes. So if a client creates one znode
+/// and then deletes another, every snapshot contains at least one of the two.
 void cache_machine::confirm_deletion(std::string path, int earlier) {
   enqueue({.path = std::move(path), .confirmations = earlier + 1});
 }
 
-/// Queues a request again, and makes it set a watch. The first attempt may have relied on an earlier watch, which has fired
-/// meanwhile. If the retry relied on such a watch too, it could be repeated forever.
+/// Queues a request again, and makes the retry set its own watch. The first attempt may have set none, because an earlier
+/// watch was still pending. That watch has fired since. A retry without its own watch could be repeated forever.
 void cache_machine::retry(const query& asked) {
   waves_.retried(cause_);
   const auto queued = wanted_.size();
@@ -238,9 +238,9 @@ void cache_machine::retry(const query& asked) {
   if (wanted_.size() != queued) wanted_.back().watch = true;
 }
 
-/// Interleaves the last `siblings` reads of the queue, which are children of one znode, with the reads of other directories.
-/// The driver has to learn how large these children are. It sends 4 reads, waits for the replies, continues up to 16, and so
-/// on. The reads of other directories keep the connection busy during those waits.
+/// Interleaves the last `siblings` reads of the queue with the reads of other directories. These reads are for children of
+/// one znode. To learn how large such children are, the driver waits for replies after 4 reads, after 16, and so on. The
+/// reads of other directories keep the connection busy during those waits.
 void cache_machine::take_turns(std::size_t siblings) {
   for (std::size_t sent = 4; sent < siblings; sent *= 4) {
     wanted_[wanted_.size() - siblings + sent - 1].postpones = static_cast<std::uint32_t>(siblings - sent);
@@ -252,13 +252,13 @@ std::size_t cache_machine::window() const {
   const auto requests = settings_.max_in_flight;
   const auto expected = sizes_.expected();
   if (watch_by_ == cache_watch::one_shots) return std::clamp<std::size_t>(most_watched_bytes / expected, 1, requests);
-  // A cache without watches does not know whether the server accepts batched reads, so its limit must suit single reads too.
+  // A cache without watches does not know whether the server accepts batched reads. So it allows fewer reads in flight.
   const std::size_t reads_per_request = watch_by_ == cache_watch::nothing ? 16 : 64;
   return std::max(requests, std::min(most_watched_bytes / expected, requests * std::min(requests, reads_per_request)));
 }
 
-/// Sends the queued requests. Reads that are sent together share one request to the server, so this function sends nothing
-/// until the limit on reads in flight leaves room for many.
+/// Sends the queued requests. Reads that are sent together travel as one batch. To keep batches large, this function sends
+/// nothing until many more reads fit under the limit on reads in flight.
 void cache_machine::pump(actions& out) {
   if (stage_ != stage::following) return;
   const auto most_reads = window();
@@ -388,8 +388,8 @@ void cache_machine::on_listed(const query& asked, const child_list& now, actions
   if (settings_.members && known_.find(asked.path) == nullptr) take(asked.path, {{}, now.stat});
   const auto* const here = known_.find(asked.path);
   if (here == nullptr) {
-    // The znode is not cached, because it is gone or unreadable, or its read is still in flight. In the last case, that read
-    // will not list the children itself, so the listing has to be repeated.
+    // The znode is not cached: it is gone, or unreadable, or its read is still in flight. A read in flight relies on this
+    // listing for the children, but we cannot store them yet. So in that case, repeat the listing.
     const bool is_relied_on = asked.how == reach::everything && listed_with(asked.path) && !now.names.empty();
     if (is_relied_on && is_being_read(asked.path)) retry(asked);
     return;
@@ -450,8 +450,8 @@ void cache_machine::on_exists(const query& asked, const stat_t& now) {
   if (differs) want(kind::read, asked.path, reach::children);
 }
 
-/// Handles a read that an ACL denies. The cache leaves out the znode and its descendants, but keeps a group's member without
-/// its data. The next periodic check tries the read again.
+/// Handles a read that an ACL denies. The cache leaves out the znode and its descendants. A member of a group stays in the
+/// cache, but without its data. The next periodic check tries the read again.
 void cache_machine::on_refused(const query& asked, const error& why, actions& out) {
   const bool caller_is_told = watch_by_ == cache_watch::nothing && (settings_.members || is_root(asked.path));
   const bool is_new = refused_.emplace(asked.path, why).second;
@@ -464,10 +464,10 @@ void cache_machine::on_refused(const query& asked, const error& why, actions& ou
   if (!is_root(asked.path)) take(asked.path, {});
 }
 
-/// Handles a read that has found no znode. The deletion is postponed while new znodes are being read, so that no snapshot
-/// lacks both the deleted znode and its replacement. Reads from later waves (groups of requests) postpone it only for the
-/// round trips that loading one new znode takes. Otherwise a steady stream of new znodes could hide the deletion forever.
-/// With one-shot watches, loading a new znode takes both a listing and a read.
+/// Handles a read that has found no znode. While new znodes are being read, the znode stays in the cache, because one of them
+/// may be its replacement. Otherwise a snapshot could lack both. For new znodes in a later wave (group of requests), we wait
+/// only as many round trips as loading one znode takes, or a steady stream of new znodes could hide the deletion forever.
+/// With one-shot watches that takes longer, because it needs both a listing and a read.
 void cache_machine::on_missing(const query& asked) {
   const int most_for_later_waves = watch_by_ == cache_watch::one_shots ? 3 : 1;
   const bool may_be_replaced =
@@ -501,7 +501,7 @@ void cache_machine::on_watch(const watch_fired& fired) {
       // path into the event even if only a descendant was deleted.
       if (known_.find(fired.path) == nullptr || (is_root(fired.path) && !of_tree)) {
         on_gone(fired.path);
-      } else if (of_node) {  // After a child watch's event, wait for the event of the znode's data watch.
+      } else if (of_node) {  // If only the child watch has fired, wait for the data watch to fire too.
         confirm_deletion(fired.path);
       }
       break;

@@ -32,8 +32,8 @@ struct cache_settings {
   std::size_t max_nodes = 1;
   std::size_t max_in_flight = 1;
   cache_watch watch = cache_watch::one_shots;
-  /// The cache lists a group's members. An unreadable member appears without data. The root's data is not read, and if
-  /// the root cannot be listed, the cache keeps its previous members.
+  /// Whether the cache lists the members of a group. If so, an unreadable member appears without data, and the root's data is
+  /// not read. If the root cannot be listed, the cache keeps its previous members.
   bool members = false;
 };
 
@@ -42,14 +42,14 @@ struct cache_settings {
 class cache_machine final : public machine {
  public:
   static constexpr int emit_changed = cache_display::emit_changed;
-  /// Emitted when the machine has begun the comparison that a `compare_all` asked for. The comparison is complete when the
-  /// wave (group of requests) that cache_view::open_wave names at this moment is complete.
+  /// Emitted when the machine begins the comparison that `compare_all` has requested. At that moment, cache_view::open_wave
+  /// names a group of requests. The comparison is complete when that group is complete.
   static constexpr int emit_comparing = 2;
   /// The message that asks the machine to compare every znode with the server.
   struct compare_all {};
   static constexpr std::size_t most_unshown_replies = cache_display::most_unshown_replies;
-  /// The interval at which unreadable znodes are retried and, with a recursive watch, a sample of the others is
-  /// checked. No event reports an ACL change, or a change to a znode while it was unreadable.
+  /// The interval of the periodic check, which retries unreadable znodes. With a recursive watch, the check also samples the
+  /// other znodes. It is needed because no event reports an ACL change, or a change to an unreadable znode.
   static constexpr duration round = std::chrono::seconds(10);
   static constexpr std::size_t most_looks = 32;   ///< The most znodes that one periodic check samples.
   static constexpr std::size_t least_rounds = 8;  ///< Sampling all znodes takes about this many checks, or more.
@@ -84,7 +84,8 @@ class cache_machine final : public machine {
     bool watch = false;       ///< The request sets a one-shot watch, because none is pending on the znode.
     bool ends_batch = false;  ///< This is the last of the requests that were sent together.
     bool may_add = false;     ///< The reply may show a znode that the cache does not know yet.
-    int confirmations = 0;    ///< How many reads, including this one, have followed a sign that the znode was deleted.
+    /// If this read is to confirm that the znode was deleted: 1 for the first such read, 2 for the second, and so on.
+    int confirmations = 0;
     std::uint32_t postpones =
         0;  ///< When this request is sent, this many of the following ones move to the back of the queue.
     read_waves::number wave = 0;
@@ -155,7 +156,7 @@ class cache_machine final : public machine {
 
   known_tree known_;
   std::deque<query> wanted_;
-  /// Maps the path of each queued read with reach::itself to the wave (group of requests) that the read belongs to.
+  /// The paths of the queued reads with reach::itself. The value is the number of the read's group in `waves_`.
   std::unordered_map<std::string, read_waves::number> told_;
   read_waves waves_;
   read_waves::number cause_ = 0;  ///< The wave of the event or reply that is being handled.
@@ -164,8 +165,8 @@ class cache_machine final : public machine {
   std::size_t comparisons_ = 0;   ///< The number of requests with reach::everything that are queued or in flight.
   std::map<read_waves::number, std::size_t> additions_;  ///< The number of unanswered `may_add` requests, by wave.
   bool wants_comparison_ = false;
-  /// Whether a `compare_all` has run since the last reconnect or reload. If so, a comparison that finds an unreported change
-  /// concludes that the znode's watch is lost.
+  /// Whether a `compare_all` has run since the last reconnect or reload. If so, and a comparison finds a change that no watch
+  /// has reported, the machine assumes that the znode's watch is lost.
   bool doubts_watches_ = false;
   bool skipped_round_ = false;
   std::size_t reload_wait_ = 0;  ///< The length of the latest wait before a reload, in periodic checks.

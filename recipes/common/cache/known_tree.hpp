@@ -9,7 +9,7 @@
 
 namespace zkr::recipes {
 
-/// Returns true if the server has rejected the read of this member's data, as known_tree::put() has recorded it.
+/// Whether put() has stored this member as unreadable, because the server rejected the read of its data.
 [[nodiscard]] bool is_unreadable(const cached_node& member) noexcept;
 
 /// The cached tree. It shares its nodes with published snapshots, and copies a shared node before changing it.
@@ -40,9 +40,8 @@ class known_tree {
 
   tree_snapshot tree_;
   std::size_t size_ = 0;
-  /// The paths of the znodes whose lists of children may contain placeholders, which are entries without a `node`. A
-  /// placeholder reserves the position of a child that has not been read yet, so that storing the child does not shift its
-  /// siblings. share() removes the placeholders.
+  /// The paths of the znodes that may have placeholders among their children. A placeholder is an entry without a `node`. It
+  /// reserves the position of an unread child, so that storing the child later shifts no siblings. share() removes them all.
   std::vector<std::string> with_placeholders_;
   /// The nodes that no snapshot shares. Unset until the first snapshot is taken.
   std::optional<std::unordered_set<const cached_node*>> own_;

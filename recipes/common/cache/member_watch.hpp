@@ -18,8 +18,8 @@ enum class children_are : std::uint8_t {
 };
 /// Converts the snapshot of a members_in() cache to a list.
 [[nodiscard]] member_list members_of(const tree_snapshot& shown, children_are are = children_are::members);
-/// Like members_of(), but an unreadable member counts as a problem only if no member is readable. Views use this form,
-/// because programs discard a list that has a problem.
+/// Like members_of(), but an unreadable member sets `problem` only if no member is readable. Views use this function, because
+/// applications discard a list whose `problem` is set.
 [[nodiscard]] member_list view_of(const tree_snapshot& shown, children_are are);
 
 /// Reads a directory's members once. `done` runs on the client's inner strand, or within this call.
@@ -44,8 +44,8 @@ void report_unreadable(const operations& client, const member_list& all);
 /// Follows the members in a directory until it is destroyed.
 class member_watch {
  public:
-  /// @param handler May be empty. Differences are computed just before each call, so pending changes are coalesced and
-  /// a slow handler costs no memory.
+  /// @param handler May be empty. Each call receives the difference from the previous call. Changes are thus coalesced, and a
+  /// slow handler builds up no backlog.
   member_watch(const operations& client, std::string directory, unique_function<void(const member_change&)> handler,
                children_are are = children_are::members);
   member_watch(const member_watch&) = delete;
@@ -55,7 +55,7 @@ class member_watch {
   /// Returns the snapshot behind members(). The pointer changes whenever the members may have changed.
   [[nodiscard]] std::shared_ptr<const tree_snapshot> now() const { return cache_->current(); }
   [[nodiscard]] member_list members() const { return view_of(*now(), children_); }
-  /// Calls `done` once the list is fresh or proves unreadable, on the thread that finds this out.
+  /// Calls `done` once the list is up to date, or has turned out to be unreadable. `done` runs on the thread that notices it.
   void when_read(handler<void> done) const { cache_->when_fresh(std::move(done)); }
 
  private:

@@ -7,9 +7,9 @@
 
 // How a blocked contender deletes a reservation that has reached its idle limit. recipes/mutex/PROTOCOL.md has the table.
 //
-// The idle time before our znode was created is the difference of two server timestamps. After that, we add up the timers
-// during which the reservation has not changed, so a waiter needs no wall clock. Safety depends on neither measurement. The
-// server rejects the deletion if a step (a lock held under the reservation) is running, or has started since our read.
+// A waiter needs no wall clock. For the idle time before its own znode was created, it subtracts two server timestamps. For
+// the time after that, it adds up its polling intervals in which the reservation has not changed. A wrong measurement is
+// still safe: the server rejects the deletion if a lock under the reservation is held, or was taken since our read.
 namespace zkr::recipes {
 
 struct contender_machine::idle_reservation {
@@ -53,9 +53,9 @@ void contender_machine::read_reservation(const idle_reservation& one) {
 void contender_machine::judge_reservation(idle_reservation one, const node& found) {
   const auto& stat = found.stat;
   const auto used = std::max(stat.mzxid, stat.pzxid);
-  // A holder that finishes normally writes to the reservation as it deletes its child znode. So if pzxid is newer than
-  // mzxid, the last holder's session has ended instead, at an unknown time. We then write to the reservation, so that its
-  // mtime marks the start of the idle time. A timer would not do, because a try-lock leaves the queue immediately.
+  // A holder that finishes normally deletes its child znode and writes to the reservation in one transaction. So if pzxid is
+  // newer than mzxid, the last holder's session has ended, and we do not know when. We then write to the reservation, so that
+  // its mtime starts the idle time. A local timer would not work for a try-lock, which leaves the queue immediately.
   bool needs_touch = stat.pzxid > stat.mzxid;
   if (std::exchange(one.used, used) != used) {
     const std::chrono::milliseconds before_us(used < one.joined ? own_->ctime - stat.mtime : 0);

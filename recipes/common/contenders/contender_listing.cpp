@@ -11,8 +11,8 @@
 namespace zkr::recipes {
 namespace {
 
-/// Whether `pattern` starts a word in `name`. That is false for `lock-` in `block-0000000001`. kazoo's patterns, which start
-/// with `_`, need no separator, because they directly follow a UUID.
+/// Whether `pattern` starts a word in `name`. For example, `lock-` starts no word in `block-0000000001`. A pattern that
+/// starts with `_` always counts, because kazoo puts such patterns directly after a UUID.
 bool has_whole_pattern(std::string_view name, std::string_view pattern) {
   const auto at = name.rfind(pattern);
   if (at == 0 || pattern.starts_with('_') || !zkr::detail::own_pattern_in(name, pattern).empty()) return true;

@@ -20,7 +20,7 @@ struct contender_listing {
   std::vector<foreign_contender> foreign;  ///< In no particular order.
   std::vector<contender> unknown;          ///< The other children whose names end in a sequence number.
   std::vector<std::string> pause = {};     ///< The znodes of an election's pause. Only sort_election() fills this.
-  bool has_leases = false;                 ///< A child has the name of the directory of a semaphore's leases.
+  bool has_leases = false;                 ///< Whether a child is named `leases`, as in a semaphore.
 };
 
 /// Sorts the children of a queue whose own contenders have these `patterns`.

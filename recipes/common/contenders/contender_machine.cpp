@@ -70,7 +70,7 @@ void contender_machine::on_created(settled<created> made) {
   // The base class has dealt with lost replies, so this error is final, such as `no_auth`. The caller receives it.
   if (!made) return fail(made.error());
   own_ = own_node{made->path, made->stat.czxid, made->stat.ctime};
-  // The lease covers only the current session. A znode of another session could vanish while we hold the grant.
+  // The znode must belong to the current session. Otherwise it could expire while our lease says that we hold the lock.
   if (made->stat.ephemeral_owner != session_id()) return rejoin();
   watch_counter(made->path, settings_.patterns.front());
   if (skips_first_listing_) return find_position_locally();
@@ -83,9 +83,9 @@ bool contender_machine::shares_listings() const noexcept {
   return local_ != nullptr && local_->count > settings_.marks_from.value_or(long_queue);
 }
 
-/// Finds our position without a listing if other contenders of this client have the three sequence numbers before ours. The
-/// server assigns numbers without gaps, so no other contender can be between them and us. If they have already left, we find
-/// that out when we set the watch.
+/// Finds our position without a listing, if the three sequence numbers before ours belong to contenders of this client. The
+/// server assigns numbers without gaps, so those three are directly ahead of us. If they have already left, we notice that
+/// when we set the watch.
 void contender_machine::find_position_locally() {
   ZKRECIPES_EXPECT(own_ && local_ != nullptr);
   const auto name = node_name(own_->path);
@@ -139,8 +139,8 @@ void contender_machine::request_listing(listing_for use, const shared_listing* o
       (this->*deliver)(shared->reply.emplace(sorted(children)));
     });
   }
-  // Another contender's listing is in flight. We wait for it by sending a small request, whose reply must arrive after that
-  // listing. The listing is recent enough for us, because replies and watch events arrive in the server's order.
+  // Another contender's listing is in flight. To wait for that listing, we send a small request, whose reply arrives after
+  // the listing's. The listing is recent enough for us, because replies and watch events arrive in the server's order.
   send(check_exists{own_->path}, [this, use, deliver, shared, seen = local_->interruptions](settled<reply_value> own) {
     if (own.is(errc::no_node) && use == listing_for::position) return rejoin();
     // The listing is of no use if its sender has stopped waiting for it, or if the client has reconnected since.
@@ -180,8 +180,8 @@ void contender_machine::on_listed(const result<contender_listing>& all) {
   find_position(queue);
 }
 
-/// Reports the children that are not contenders of this recipe, but have a lower sequence number than ours. Comparing the
-/// numbers also filters out most names that end in other digits, such as a timestamp.
+/// Reports the children that do not belong to this recipe, if their sequence numbers are lower than ours. That condition also
+/// filters out most names that merely end in digits, such as a timestamp.
 void contender_machine::note_other_children(const contender_listing& all) {
   const auto own = parse_sequence(node_name(own_->path), settings_.patterns.front());
   if (!own) return;
@@ -222,7 +222,7 @@ void contender_machine::find_position(const std::vector<contender>& queue) {
   }
   if (is_exhausted(own->sequence)) return leave_with(counter_exhausted(settings_.path));
   uses_marks_ = settings_.marks_from && queue.size() > *settings_.marks_from;
-  // Only earlier contenders count, nearest first, so two contenders can never wait for each other.
+  // Collect the nearest contenders that block us. Only earlier ones count, so two contenders never wait for each other.
   std::array<std::string_view, contenders_ahead::most> ahead;
   std::size_t count = 0;
   for (auto other = std::make_reverse_iterator(own); other != queue.rend() && count < ahead.size(); ++other) {
@@ -295,8 +295,8 @@ void contender_machine::on_reconnected() {
 }
 
 /// Handles the listing after a reconnect, and gives up the lock or leadership if an earlier contender blocks us again. It
-/// does not look for our own name, because a downgrade changes that name but keeps the sequence number. If our own znode is
-/// missing, the lease renewals notice that.
+/// compares sequence numbers, because a downgrade changes our name but keeps our number. It need not check that our own znode
+/// exists, because the lease renewals do that.
 void contender_machine::on_rechecked(const result<contender_listing>& all) {
   if (!all || !own_ || !has_turn()) return;
   const auto own = sort_contenders({std::string(node_name(own_->path))}, settings_.patterns).ordered;
@@ -324,9 +324,9 @@ void contender_machine::on_cancel() {
   leave();
 }
 
-/// Called if the holder's lease has run out, our znode has failed its check, or an earlier contender has reappeared. (A
-/// grant that is not delivered yet has no lease to run out.) The session may be alive, so we must delete the znode, or it
-/// would block the queue. We rejoin unless the caller has already received the grant, or an error is recorded.
+/// Called if our lease has expired, our znode has failed a renewal's check, or an earlier contender has reappeared. (The
+/// lease cannot expire before the caller has the lock.) The session may be alive, so we must delete the znode, or it would
+/// block the queue. We rejoin unless the caller has already received the lock, or an error is recorded.
 void contender_machine::on_grant_ended() {
   if (is_over()) return leave();
   rejoin();
@@ -344,7 +344,7 @@ void contender_machine::on_end() {
   if (local_ != nullptr) settings_.local->leave({settings_.path, settings_.patterns});
 }
 
-/// give_back() ends the grant before it sends the delete, so held() is false before a successor can take its turn.
+/// give_back() makes held() false before it sends the delete. So we stop holding the lock before a successor can get it.
 void contender_machine::withdraw() {
   if (own_) give_back(std::move(own_->path));
   own_.reset();

@@ -37,11 +37,10 @@ namespace zkr::recipes {
 /// Whether a blocked contender waits for its turn, or gives up as a try-lock does.
 enum class wait_mode : std::uint8_t { wait, try_once };
 
-/// The usual contender_settings::marks_from. In a longer queue, a holder that releases writes its name into the parent's
-/// data, which saves the waiters a listing. In a shorter queue, the listing is just as cheap.
+/// The usual value of contender_settings::marks_from. In a longer queue, a releasing holder writes its name into the parent's
+/// data, and waiters read that name instead of listing the queue. In a shorter queue, a listing is just as cheap.
 inline constexpr std::uint8_t long_queue = 32;
 
-/// Describes a queue, and the contender that joins it.
 struct contender_settings {
   /// The recipe's name for error messages. It must be a string literal.
   std::string_view recipe;
@@ -68,7 +67,7 @@ struct contender_settings {
   /// release mark, see contender_waiting.cpp). If unset, this contender neither reads nor writes such marks.
   std::optional<std::uint8_t> marks_from = std::nullopt;
   wait_mode if_blocked = wait_mode::wait;
-  /// Whether the first of `patterns` is an `own_lock_pattern`. The recipe's pattern is then the second.
+  /// Whether `patterns` starts with the user's `own_lock_pattern` option. The recipe's standard pattern then comes second.
   bool has_own_pattern = false;
   /// Whether the recipe's own path is created as a container instead of a persistent znode.
   bool temporary_path = false;
@@ -124,8 +123,8 @@ class contender_machine : public settled_machine {
 
   /// Returns a new UUID for our name.
   [[nodiscard]] virtual std::string own_uuid() const { return uuid(); }
-  /// Returns a UUID that tells other contenders that we write to our znode before a downgrade (see announces_itself()). It
-  /// returns a plain UUID unless the ACL certainly allows that write.
+  /// Returns a specially marked UUID (see announces_itself()). The mark tells other contenders that we write to our znode
+  /// before any downgrade. If the ACL might forbid that write, the function returns a plain UUID.
   [[nodiscard]] std::string announcing_uuid() const;
   /// The part of our name after the UUID. It ends with the recipe's pattern.
   [[nodiscard]] virtual std::string name_suffix() const {
@@ -157,7 +156,7 @@ class contender_machine : public settled_machine {
   [[nodiscard]] error counter_exhausted(const std::string& directory) const;
   /// Reports once if the number of a new znode shows that its parent has used half of its sequence numbers.
   void watch_counter(std::string_view znode, std::string_view pattern);
-  /// Whether no contender of this client has reported this topic for the recipe's path yet.
+  /// Returns true the first time that any contender of this client asks about `topic` for the recipe's path.
   [[nodiscard]] bool is_news(std::string_view topic);
   /// Deletes our znode, and joins the queue at the back with a new UUID.
   void rejoin();
@@ -205,7 +204,7 @@ class contender_machine : public settled_machine {
   /// A listing either finds the position of a waiter, or confirms that of a holder after a reconnect.
   enum class listing_for : std::uint8_t { position, recheck };
 
-  /// The watch on our own znode. It is `asked` while a timer or a read is about to set it.
+  /// The state of the watch on our own znode. `asked` means that a pending timer or read will set the watch.
   enum class own_watch : std::uint8_t { none, asked, set };
 
   void on_end() override;
@@ -241,7 +240,7 @@ class contender_machine : public settled_machine {
 
   // These members are defined in contender_expiry.cpp.
   struct idle_reservation;
-  /// Starts polling the first contender if it is a reservation with an idle limit that we do not poll yet. Returns true if so.
+  /// If the first contender is a reservation with an idle limit, and is not polled yet, starts to poll it and returns true.
   bool follow_reservation(std::string_view first);
   [[nodiscard]] bool follows(const idle_reservation& one) const;
   void read_reservation(const idle_reservation& one);
@@ -260,8 +259,8 @@ class contender_machine : public settled_machine {
   bool use_exists_ = false;           // A read has failed with `no_auth`, so we set watches with `exists`.
   bool uses_marks_ = false;           // The queue was long enough for release marks when we last saw it.
   bool skips_first_listing_ = false;  // find_position_locally() follows the create instead of a listing.
-  // Our release writes our name into the parent's data if the parent has this version. With `any_version`, it writes
-  // nothing.
+  // The parent's version that we expect when our release writes our name into the parent's data. `any_version` means that the
+  // release writes nothing.
   std::int32_t mark_version_ = any_version;
 };
 

@@ -115,10 +115,10 @@ std::optional<znode_use> reservation_use(const use_query& asked, const reservati
                                      found->data.empty() ? "ID" : zkr::detail::shell_word(found->data))};
 }
 
-/// Decides whether to protect an ephemeral sequential znode whose name matches no known contender. Such a znode may be
-/// anything, such as a group's member, so it is protected only if its directory also has known contenders. The exception is
-/// a znode with the `own_lock_pattern` of those contenders, if the command deletes the whole lock. The command then takes
-/// the lock first, and waits for that znode like any other contender.
+/// Decides whether to protect an ephemeral sequential znode whose name matches no known contender. Such a znode could be
+/// anything, for example a group's member. So it is protected only if it has known contenders as siblings. It is not
+/// protected if it matches their `own_lock_pattern` and the command deletes the whole lock. That command first acquires the
+/// lock, and thereby waits for the znode.
 std::optional<znode_use> stranger_use(const use_query& asked) {
   using namespace contender_names;
   const std::string lock(parent_path(asked.path));

@@ -69,10 +69,10 @@ void contender_machine::on_watch_fired(watch_event_type change) {
   on_watched_written();
 }
 
-/// Watches our own znode. The first waiter takes its turn without listing the queue, so only this watch tells it that
-/// another client has deleted its znode. Events arrive in order, so the waiter learns of that deletion before any later
-/// release. If the deletion and the release both happen before the watch is set, a lock's contender gets the lock without a
-/// znode, and loses it at the first lease renewal.
+/// Watches our own znode. The first waiter takes its turn without listing the queue, so only this watch tells it that another
+/// client has deleted its znode. Events arrive in order, so the waiter learns of that deletion before any later release. One
+/// race remains, if both happen before the watch is set. The waiter of a lock then gets the lock without a znode, and loses
+/// it at the first lease renewal.
 void contender_machine::watch_own_znode() {
   const bool is_needed = own_ && (settings_.may_be_overtaken || (is_waiting() && is_next_in_line()));
   own_watch_ = is_needed ? own_watch::asked : own_watch::none;
@@ -103,8 +103,8 @@ void contender_machine::take_turn_or_list() {
 
 // ---- moving up ------------------------------------------------------------------------------------------------------
 
-/// Whether no blocking znode can have taken the place of this deleted one. A writer that downgrades replaces its znode
-/// with a reader's, and contenders with other patterns may have rules that we do not know.
+/// Whether it is certain that the deleted znode `name` has no replacement that blocks us. A writer that downgrades replaces
+/// its znode with a reader's. Contenders with other patterns may have rules that we do not know.
 /// @param saw_removal Whether the watch on that znode has reported its deletion, and no write before it.
 bool contender_machine::is_gone_for_good(std::string_view name, bool saw_removal) const {
   const auto is = [name](std::string_view pattern) { return parse_sequence(name, pattern).has_value(); };
@@ -125,9 +125,9 @@ bool contender_machine::is_next_in_line(bool saw_removal) const {
 void contender_machine::move_up(bool saw_removal) {
   if (is_next_in_line(saw_removal)) return take_turn_or_list();
   if (!watches_second()) return list();
-  // We pass false instead of `saw_removal`, because the event does not prove that the watched writer has not downgraded. A
-  // watch that is restored after a reconnect reports only the deletion, and hides the write that announces a downgrade. Only
-  // the first waiter can trust the event, because it lists the queue at each reconnect.
+  // Pass false instead of `saw_removal`, because the watched writer may have downgraded unnoticed. A writer announces a
+  // downgrade by writing to its znode, but a watch that was restored after a reconnect reports only the deletion. Only the
+  // first waiter can rely on `saw_removal`, because it lists the queue at each reconnect.
   if (uses_marks_ && is_gone_for_good(watched(), false)) {
     read_mark();
   } else {
@@ -148,7 +148,7 @@ void contender_machine::move_up(bool saw_removal) {
 void contender_machine::read_mark() {
   ZKRECIPES_EXPECT(own_.has_value());
   enter(contender_state::reading_mark);
-  // Check that our znode still exists, which the parent's data does not show. list() discards the reply to the second read.
+  // Check that our znode still exists. If it is gone, list() discards the reply to the read of the parent below.
   ask(read_node{own_->path}, [this](settled<node> own) {
     if (!own) list();
   });
@@ -161,10 +161,10 @@ void contender_machine::read_mark() {
 void contender_machine::on_mark(settled<node> parent) {
   const bool is_mark = parent && parent->data.starts_with(release_mark);
   const auto distance = is_mark ? ahead_.distance_to(std::string_view(parent->data).substr(release_mark.size())) : 0;
-  // Decide whether our own release will write a mark (our name) into the parent's data. `distance` is how many positions
-  // ahead of us the last mark's holder was, or 0 if that is unknown. Our write must use the parent's version that we have
-  // just read, so it would fail if our predecessor wrote a mark in between. Holders therefore alternate: we write if
-  // `distance` is 2 or 0. We never overwrite the application's own data.
+  // Decide whether our release will write our name into the parent's data. That write expects the parent's version that we
+  // have just read, so it fails if our predecessor writes its name first. Therefore only every second holder writes. We write
+  // if the name there belongs to the contender two positions ahead (`distance` 2), or to no known contender (`distance` 0).
+  // We never overwrite the application's own data.
   const bool is_due = distance == 0 || distance == 2;
   mark_version_ = is_due && (is_mark || (parent && parent->data.empty())) ? parent->stat.version : any_version;
   if (distance == 0) return list();               // There is no mark, or it names no contender that we know.

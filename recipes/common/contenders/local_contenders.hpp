@@ -47,8 +47,8 @@ struct local_contenders {
   std::size_t count = 0;
   std::weak_ptr<shared_listing> listing;  ///< The latest listing of the queue.
   std::weak_ptr<shared_leases> leases;    ///< The latest listing of a semaphore's lease znodes.
-  std::vector<contender> newest;    ///< The latest znodes of the client, newest first, if their numbers have no gap.
-  std::uint64_t interruptions = 0;  ///< Changes at each reconnect, and at the end of a session.
+  std::vector<contender> newest;          ///< This client's latest znodes with consecutive numbers, newest first.
+  std::uint64_t interruptions = 0;        ///< Changes at each reconnect, and at the end of a session.
 
   /// Forgets the client's latest znodes, because servers that were restored from a backup may reuse their sequence numbers.
   void interrupt() {

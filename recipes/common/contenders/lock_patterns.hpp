@@ -20,14 +20,14 @@ inline constexpr std::string_view kazoo_lock_pattern = "__lock__";
 inline constexpr std::string_view kazoo_reader_pattern = "__rlock__";
 inline constexpr std::array all_patterns{mutex_pattern,  latch_pattern,      lease_pattern,       reader_pattern,
                                          writer_pattern, kazoo_lock_pattern, kazoo_reader_pattern};
-/// The directory of a semaphore in which its contenders have the `lease_pattern`.
+/// The name of the subdirectory that holds a semaphore's lease znodes. Their names match `lease_pattern`.
 inline constexpr std::string_view lease_directory = "leases";
 
 /// After a release in a long queue, the parent's data is this prefix and the name of the released znode.
 inline constexpr std::string_view release_mark = "zkrecipes-released ";
 
-/// A writer has this fourth group in its UUID if it writes to its znode before a downgrade. A random UUID never matches,
-/// because its fourth group starts with 8, 9, a or b.
+/// Some writers announce a downgrade by first writing to their znode. Such a writer uses this text as the fourth group of the
+/// UUID in its name. A random UUID never matches, because its fourth group starts with 8, 9, a or b.
 inline constexpr std::string_view announcing_group = "-e0d6-";
 inline constexpr std::size_t announcing_group_at = zkr::detail::uuid_layout::flags.at - 1;  // at the hyphen
 

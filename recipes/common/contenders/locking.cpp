@@ -28,8 +28,8 @@ result<held_lock> acquire(const operations& client, contender_settings at, call_
 }
 
 void async_acquire(const operations& client, contender_settings at, handler<held_lock> done, call_options wait) {
-  // on_handlers() would add 200 bytes per waiter, in order to complete the handler when the client closes. That is not
-  // needed here, because the machine itself completes the handler then.
+  // This avoids on_handlers(), which costs 200 bytes per waiter. on_handlers() would complete the handler when the client
+  // closes, but the contender's state machine already does that.
   auto deliver = [client = client, done = std::move(done)](result<held_lock> outcome) mutable {
     run_handler(client, [done = std::move(done), outcome = std::move(outcome)]() mutable { done(std::move(outcome)); });
   };

@@ -26,7 +26,7 @@ template <typename Held>
 
 /// Creates the machine of one contender, and runs it. `done` runs on the client's inner strand, or inside this call.
 ///
-/// @tparam Lock It may be held_lock if the caller waits. A caller that only tries needs the default, which can be empty.
+/// @tparam Lock The result type. A try-lock needs the default, which can be empty. A caller that waits may use held_lock.
 template <typename Lock = maybe<held_lock>, typename Done>
 void start_acquisition(const operations& client, contender_settings at, wait_mode if_blocked, Done done,
                        call_options wait) {

@@ -8,8 +8,8 @@
 
 #include "zkrecipes/clock.hpp"
 
-// The names of a reservation and of its pads (the placeholder znodes of a waiting `reserve`). Each is a contender's name
-// with a label after the UUID. All releases must agree on these names, so they never change. See recipes/mutex/PROTOCOL.md.
+// The names of a reservation's znode, and of the placeholder znodes (pads) that a call of reserve() has while it waits. Each
+// is a contender's name with a label after the UUID. These names must never change. See recipes/mutex/PROTOCOL.md.
 namespace zkr::recipes {
 
 /// The parsed label `for-<key>-<token>-<seconds or never>-`.

@@ -23,8 +23,8 @@ void share_queue(contender_settings& queue, const std::vector<std::string>& extr
   queue.has_own_pattern = !own_pattern.empty() && own_pattern != patterns.front();
   if (queue.has_own_pattern) patterns.insert(patterns.begin(), own_pattern);
   patterns.insert(patterns.end(), extra_patterns.begin(), extra_patterns.end());
-  // Make the waiters list the queue, instead of trusting the name that a releasing holder writes into the parent's data.
-  // That holder may not know these patterns, so a contender with such a pattern may still be ahead of it.
+  // With custom patterns, waiters must list the queue. They cannot trust the name that a releasing holder writes into the
+  // parent's data. That holder may not know the patterns, and so may have overlooked an earlier contender.
   if (queue.has_own_pattern || !extra_patterns.empty()) queue.marks_from.reset();
 }
 

@@ -55,7 +55,7 @@ void survey_machine::on_read(std::size_t which, settled<node> seen) {
   auto& one = found_->at(which);
   one = seen ? participant_of(*seen, std::move(one.path)) : participant{};
   if (--unread_ != 0) return;
-  if (is_paused_ && found_->front() == participant{}) return begin();  // The next candidate may be paused.
+  if (is_paused_ && found_->front() == participant{}) return begin();  // The pause may forbid the next one to lead.
   std::erase(*found_, participant{});
   if (found_->empty() && others_) return begin();
   if (!found_->empty()) found_->front().leads = first_ == first_candidate::leads;

@@ -12,7 +12,7 @@ namespace zkr::recipes {
 /// Whether to read only the first contender, which leads or holds the lock, or all of them.
 enum class survey_scope { leader, everybody };
 
-/// What the names in an election show about its first candidate.
+/// Whether an election's first candidate leads, or has to wait because the election is paused for another ID.
 enum class first_candidate { leads, is_held_back };
 
 /// Judges the listing of an election. An error ends the survey.

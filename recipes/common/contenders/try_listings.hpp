@@ -10,9 +10,9 @@ namespace zkr::recipes {
 
 /// Decides how often a blocked try-lock lists the contenders before it gives up.
 ///
-/// The znodes ahead may belong to other try-locks that have given up, and whose deletions are in flight. If many clients
-/// poll the lock and all stay in the queue equally long, each could see such a znode and give up, although the lock is free.
-/// So every try-lock lists twice, and a few list a third time. Those few outlast the rest, and get the lock if it is free.
+/// The znodes ahead may belong to other try-locks that have given up, and whose deletions are in flight. If many clients poll
+/// the lock, each could see such a znode and give up, although the lock is free. So every try-lock lists twice, and a few
+/// list a third time. Those few stay in the queue longer than the rest, and get the lock if it is free.
 class try_listings {
  public:
   /// Notes a listing in which `blockers` znodes must go before it is our turn, and returns whether to list again.

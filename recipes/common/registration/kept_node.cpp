@@ -100,9 +100,9 @@ operation kept_node::change(const std::string& data) {
   return with_data(std::move(writes), data, version_);
 }
 
-/// Appends the write of `data` to a transaction. If that write would leave the znode at a version that a delayed earlier
-/// write expects, empty writes come first to move past that version. Only the last write carries the data, so that the
-/// request is hardly larger than a plain write.
+/// Appends the write of `data` to a transaction. The znode must not end up at a version that a delayed earlier write expects.
+/// So this function first appends empty writes, if they are needed to skip that version. Only the last write carries the
+/// data, which keeps the request small.
 commit kept_node::with_data(transaction writes, const std::string& data, std::int32_t version) {
   for (; is_exposed_at(version_after(version)); version = version_after(version))
     set_at(writes, settings_.path, {}, version);

@@ -12,7 +12,6 @@
 
 namespace zkr::recipes {
 
-/// Describes the znode that a registration maintains.
 struct registration_settings {
   /// The recipe's name for errors. It must be a string literal.
   std::string_view recipe;
@@ -29,8 +28,8 @@ struct registration_settings {
   /// The path of the generation znode, or empty if there is none. This persistent znode counts the registrations at `path`.
   /// Their writes check its version.
   std::string generation_path = {};
-  /// Frees the resources that the next registration needs. It is called on any thread, at least once, as soon as the
-  /// application removes the registration or can see that it has ended. The znode may still exist.
+  /// Frees the resources that the next registration needs. It is called at least once, on any thread, as soon as the
+  /// application removes the registration or can see that it has ended. The znode may still exist then.
   std::function<void()> on_leave = {};
 };
 
@@ -64,22 +63,21 @@ class kept_node {
   /// Returns the value of the generation znode, or nothing if there is no such znode.
   [[nodiscard]] std::optional<std::int64_t> generation() const { return generation_; }
   [[nodiscard]] std::int32_t generation_version() const { return generation_version_; }
-  /// Whether the generation znode has to be read again, because `found` is a znode of this session that is newer than the
-  /// generation's last known write. A delayed create may have made `found`, and raised the generation. The result is true
-  /// only once per znode. Otherwise a znode that was created without raising the generation would cause endless reads.
+  /// Whether the generation znode has to be read again. That is so if `found` belongs to this session and is newer than the
+  /// last known write of the generation. A delayed create may then have made `found` and raised the generation. The result is
+  /// true only once per znode, because a znode that was created without raising the generation would cause endless reads.
   [[nodiscard]] bool has_outdated_generation(const stat_t& found, std::int64_t session);
 
-  /// Records that our change or deletion has lost its reply, so the server may still apply it. The write expects the current
-  /// version, and could damage a later znode that has the same path and reaches that version. This client therefore never
-  /// leaves the znode at that version: it moves past the version by writing twice in one transaction.
+  /// Records that the reply to our write or deletion was lost. The server may still apply that request to any znode with this
+  /// path and version, even to a later one. So from now on, this client skips that version by writing twice in one
+  /// transaction.
   void note_lost_write(std::int64_t session) { claims_->note_lost_write(session, settings_.path, version_); }
   /// Whether a delayed write would be applied to the znode at this version.
   [[nodiscard]] bool is_exposed_at(std::int32_t version) const {
     return !generation_ && claims_->has_lost_write(settings_.path, version);
   }
-  /// Call it when the server has rejected the latest write. Returns true if that write included extra writes to skip a
-  /// version, which need the WRITE permission and more room in a quota. The caller should then retry, and the retry has no
-  /// extra writes.
+  /// Call this after the server has rejected a write. Returns true if the request had extra writes to skip a version, which
+  /// need the WRITE permission and more quota. The caller should then retry, and the retry has no extra writes.
   [[nodiscard]] bool falls_back() { return stays_plain_ = steps_; }
 
   /// @param replaced The version of an existing znode to delete first. This requires a generation znode.
@@ -100,11 +98,11 @@ class kept_node {
   // Whether our znode is recorded in `claims_`. Registrations may share a persistent znode, so such a znode is recorded only
   // while we are deleting it.
   bool has_claim_ = false;
-  bool steps_ = false, stays_plain_ = false;  // The last write skipped a version; the next must not.
+  bool steps_ = false, stays_plain_ = false;  // Whether the last write skipped a version; whether the next must not.
   std::int32_t version_ = 0;
   std::optional<std::int64_t> generation_;
   std::int32_t generation_version_ = 0;
-  std::int64_t generation_zxid_ = 0;    // The generation is known to be current for znodes up to this czxid.
+  std::int64_t generation_zxid_ = 0;    // `generation_` accounts for all znodes up to this czxid.
   std::size_t written_at_ = 0;          // which result of the latest transaction has the new version
   std::vector<std::int64_t> sessions_;  // the sessions in which we may have created the znode, oldest first
 };

@@ -15,8 +15,8 @@
 namespace zkr::recipes {
 namespace {
 
-/// Returns an error if data of this size does not fit into the largest request that may be needed to recreate the znode. The
-/// registration could not recreate a znode with such data in the next session.
+/// Returns an error if the data is too large for the request that recreates the znode in a new session. The check assumes the
+/// largest form of that request.
 std::optional<error> why_too_large(const operations& client, const registration_settings& settings, std::size_t bytes) {
   constexpr std::size_t header_bytes = 64;
   transaction creation;
@@ -98,8 +98,8 @@ subscription registration_keeper::observe(unique_function<void(const registratio
     return {};
   }
   std::unique_lock lock(mutex_);
-  // Hold the mutex while subscribing, so that no status report overlaps with the first one. An ended registration sends no
-  // more reports, and must unlock: if its client is gone, the handler runs inside subscribe(), and could deadlock.
+  // Hold the mutex while subscribing, so that no other status report overlaps with the first one. An ended registration sends
+  // no more reports. It must unlock, because without a client the handler runs inside subscribe() and could deadlock.
   if (status_.load()->presence == presence::ended) lock.unlock();
   return status_.subscribe(client_, std::move(handler));
 }
@@ -136,7 +136,7 @@ void registration_keeper::on_emit(const emit_action& what) {
 }
 
 void registration_keeper::on_wait_ended(const error& why) {
-  // The driver calls this before the machine has started if the session was resumed from a ticket without adopt_session().
+  // If the session was resumed from a ticket without adopt_session(), the driver calls this instead of starting the machine.
   handler<void> ready;
   {
     const std::scoped_lock lock(mutex_);
@@ -213,7 +213,7 @@ void start_registration(const operations& client, registration_settings settings
   const bool is_persistent = settings.mode == create_mode::persistent;
   auto keeper =
       std::make_shared<registration_keeper>(client, std::move(settings), std::move(judge), std::move(on_present));
-  // The pointer is weak, because the keeper owns this handler until it is ready. The driver owns the keeper.
+  // A shared_ptr would form a cycle, because the keeper owns this handler until it calls it. The driver owns the keeper.
   auto answer = [weak = std::weak_ptr(keeper), recipe, is_persistent, path = keeper->path(),
                  done = std::move(done)](const result<void>& outcome) mutable {
     const auto kept = weak.lock();

@@ -46,15 +46,15 @@ void registration_machine::on_cancel() {
 /// could hit another owner's znode with the same name and version.
 void registration_machine::on_suspended() {
   unconfirmed_ = true;
-  // Record the data change in flight as lost now. The machine may change its state first, and then never see the reply's
-  // loss.
+  // Treat a data change in flight as lost now. If the machine changes its state, it is never told that the reply was lost.
   if (sent_) node_.note_lost_write(session_id());
   if (node_.czxid() && was_present_ && !is_over()) act(emit_action{.what = emit_suspended});
 }
 
 /// If the znode was deleted during the disconnect, its watch reports that.
 void registration_machine::on_reconnected() {
-  // A ZooKeeper leader election or a restart gives every session its full timeout again, so the wait for the other owner restarts.
+  // Restart the wait for the other owner's session to expire. After a ZooKeeper leader election or a restart, the servers
+  // give every session its full timeout again.
   if (wait_.limit > duration::zero()) restart_wait();
   if (node_.czxid() && was_present_ && !is_over()) report_present();
   // Servers that were restored from a backup may have earlier data or an earlier owner's znode, which no watch reports.
@@ -114,9 +114,9 @@ void registration_machine::settle() {
   read_behind();
 }
 
-/// Sends a write to our znode. If there is a generation znode, the write checks its version. That version is raised after a
-/// lost reply and by each new registration, which makes a delayed copy of the write fail. Kafka's own brokers do not raise
-/// it, so a delayed copy could still change a Kafka broker's znode.
+/// Sends a write to our znode. If there is a generation znode, the write checks that znode's version. We raise the version
+/// after a lost reply, and so does each new registration, so a delayed copy of the write fails. Kafka's own brokers do not
+/// raise the version, so a delayed copy could still change the znode of such a broker.
 void registration_machine::write_znode(operation what, on_answer<operation> then) {
   auto rule =
       node_.generation()
@@ -265,8 +265,8 @@ void registration_machine::restart_wait() {
   wait_.is_over = false;
   const auto look_again = [this] {
     wait_.is_over = true;
-    // Send a write barrier before the read, to prove that the ZooKeeper leader is working. A stalled leader expires no
-    // sessions, while its followers still answer reads, so a dead owner would look alive.
+    // Send a write barrier before the read, to prove that the ZooKeeper leader is working. If that leader stalls, no session
+    // expires, but the other servers still answer reads. A dead owner would then look alive.
     if (stage_ == stage::waiting) settle();
   };
   wait_.timer = after(wait_.limit, look_again, lasting::session);
@@ -368,7 +368,7 @@ void registration_machine::examine() {
   ask_behind(check_exists{path()}, [this](settled<stat_t> found) {
     if (!found && !found.is(errc::no_node)) return back_off(found.error());
     if (!found || (node_.persistent() && found->czxid != node_.czxid())) return end();
-    // An unclaimed newer znode of this session comes from a delayed copy of a create.
+    // A newer znode of this session that no registration owns was made by a delayed copy of a create. Delete it too.
     node_.claim(*found, session_id()) ? remove() : end();
   });
 }

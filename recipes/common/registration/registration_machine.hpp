@@ -23,7 +23,7 @@ class registration_machine final : public settled_machine {
   /// Another owner's znode exists, and is stored in `*rival`. Reply with await_rival, replace_rival or yield_to_rival. `text`
   /// is "waited" if an earlier await_rival has timed out.
   static constexpr int emit_rival = 4;
-  /// The znode has the data with the serial `number` or newer data. If `problem` is set, the write was rejected.
+  /// The update with the serial number `number`, or a later one, is stored. If `problem` is set, the write was rejected.
   static constexpr int emit_stored = 5;
   /// The delay between retries if the server rejects a request that it allowed before.
   static constexpr duration pause = std::chrono::seconds(1);
@@ -37,12 +37,12 @@ class registration_machine final : public settled_machine {
     std::string data;
     std::int32_t serial = 0;  ///< Increases with each update.
   };
-  /// Waits until the other znode is gone. Unless `at_most` is 0, it limits the wait on each connection.
+  /// Waits until the other znode is gone, for up to `at_most` (0 means no limit). The time restarts at each reconnect.
   struct await_rival {
     stat_t rival;
     duration at_most{};
   };
-  /// Replaces the other znode, whose owner is known to be dead. Without a generation znode, it waits instead.
+  /// Replaces the other znode, whose owner is known to be dead. A registration without a generation znode waits instead.
   struct replace_rival {
     stat_t rival;
   };

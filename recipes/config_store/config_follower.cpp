@@ -124,8 +124,8 @@ void config_follower::take(const config_version& named) {
   is_own_ = false;
 }
 
-/// Reads the index again after a write barrier, which rules out a lagging server. If the index is still older than the
-/// generation that we show, the store has really gone back, as after a restore, and we accept the `older` generation.
+/// Reads the index again after a write barrier, which rules out a lagging server. If the index is still older than our
+/// current generation, the store has really lost generations, for example in a restore. We then accept `older`.
 void config_follower::confirm(const config_version& older) {
   doubted_ = older;
   if (std::exchange(confirming_, true)) return;
@@ -202,8 +202,8 @@ void config_follower::on_loaded(const config_version& which, result<config_conte
   publish();
 }
 
-/// Retries the load after a pause, because no event reports that a piece was restored or that its ACL has changed. The pause
-/// grows with the size of a large generation, because all readers of a damaged store repeat the load.
+/// Retries the load after a delay. No event would tell us that one of the generation's znodes was restored or got a new ACL.
+/// A large generation gets a longer delay, because all readers of a damaged store repeat the load.
 void config_follower::retry_later(const config_version& which) {
   auto due = [self = shared_from_this(), which](const result<void>& waited) {
     if (!waited) return;
@@ -218,8 +218,8 @@ void config_follower::retry_later(const config_version& which) {
   zkr::detail::start_wait(client_, pause, std::move(due), {.stop = stop_.get_token()});
 }
 
-/// Reads the index after a load has found a part missing. Either the generation has left the history, which the cache
-/// of the index will report, or another client has deleted its parts.
+/// Reads the index, because a load has found one of the generation's znodes missing. If the index no longer has that
+/// generation, the index's cache will report the change. Otherwise another client has deleted the znode.
 void config_follower::look_again(const config_version& which) {
   auto looked = [self = shared_from_this(), which](const result<node>& index) {
     const auto all = index ? parse_index(index->data) : std::nullopt;
@@ -247,7 +247,7 @@ result<void> config_follower::check(const config_content& what) {
   auto good = [this, &what]() -> result<void> {
     try {
       return (*validate_)(what);
-    } catch (...) {  // A publication must still complete.
+    } catch (...) {  // A publication that runs the validator must still get a result.
       return error(errc::invalid_argument, {}, {}, "the validator threw an exception");
     }
   }();

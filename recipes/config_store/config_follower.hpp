@@ -34,7 +34,6 @@ class config_follower : public std::enable_shared_from_this<config_follower> {
 
   /// Reads the last-known-good file on the strand. Only the first call has an effect.
   void begin();
-  /// Returns true once begin() has been called.
   [[nodiscard]] bool has_begun() const {
     const std::scoped_lock lock(mutex_);
     return begun_;
@@ -53,9 +52,9 @@ class config_follower : public std::enable_shared_from_this<config_follower> {
   void arrive(const node_snapshot& index);
   /// Runs the validator. An exception counts as a rejection.
   [[nodiscard]] result<void> check(const config_content& what);
-  /// Shows a generation that this store has published, unless a later one is already shown.
+  /// Makes a generation that this object has published the current one, unless a later generation is already current.
   void show_published(config_version what);
-  /// Returns the shown generation if it came from the servers, so that a publication need not load it again.
+  /// Returns the current generation if it came from the servers, and otherwise null. It saves a publication one load.
   [[nodiscard]] const config_version* shown() const noexcept { return from_servers_ ? &shown_ : nullptr; }
 
  private:
@@ -90,15 +89,18 @@ class config_follower : public std::enable_shared_from_this<config_follower> {
   std::optional<config_version> wanted_;     // the generation that the index names, without its content
   std::optional<config_version> doubted_;    // looks older than shown_, and waits for confirm()
   std::optional<error> refused_;             // why wanted_ cannot be shown
-  bool load_has_failed_ = false;  // refused_ is a server's error, and says nothing about the generation or its ACL
+  bool load_has_failed_ = false;  // refused_ is a server's error that is not caused by the generation or its ACL
   bool is_own_ = false;           // this store published shown_, so the cache may lag behind
   bool reported_foreign_file_ = false;
   bool confirming_ = false;
   bool loading_ = false;
-  bool load_is_current_ = false;  // since the load began, the cache has been fresh and nothing else was shown
-  int missed_loads_ = 0;          // consecutive failed loads, usually of a generation that had left the history
-  bool is_ahead_ = false;         // this store published while the cache had no index, and the cache still has none
-  bool caught_up_ = false;        // the cache's generation was shown or rejected since the cache became fresh
+  // Whether the index's cache has been up to date, and shown_ has not changed, since the current load began.
+  bool load_is_current_ = false;
+  int missed_loads_ = 0;  // consecutive failed loads, usually of a generation that had left the history
+  // Whether this object has published a generation, but the index's cache has not seen any index yet.
+  bool is_ahead_ = false;
+  // Whether we have applied or rejected the index's generation since the index's cache last became up to date.
+  bool caught_up_ = false;
 
   mutable std::mutex mutex_;
   bool begun_ = false;  // This and the next two members are guarded by mutex_.

@@ -176,7 +176,7 @@ std::optional<znode_use> config_store_use(const use_query& asked) {
     if (!is_piece && (own == nullptr || !own->data.starts_with(index_magic))) return std::nullopt;
     return znode_use{std::string(root), "configuration store"};
   }
-  // Only an overwrite can destroy an index, because the server does not delete a znode that still has children.
+  // An index needs protection only from an overwrite. It has children, so the server already rejects its deletion.
   const bool may_be_index =
       asked.action == znode_action::overwrite && asked.stat.num_children > 0 && asked.stat.data_length > 0;
   if (asked.action == znode_action::merge || (!is_piece && !may_be_index) || asked.covers(root)) return std::nullopt;

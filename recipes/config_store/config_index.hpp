@@ -47,8 +47,8 @@ struct config_index {
 [[nodiscard]] std::string to_text(const config_index& all);
 /// Returns std::nullopt if the data is not an index. Empty data is an index without generations.
 [[nodiscard]] std::optional<config_index> parse_index(std::string_view data);
-/// Like parse_index(), but also fails for empty data if the znode has been written or has children, because another client
-/// may then have erased the index. The children matter because copying a tree resets the znode's version.
+/// Like parse_index(), but also fails if another client may have erased the index. That is so if the data is empty although
+/// the znode has been written or has children. The version alone is not enough, because copying a tree resets it.
 [[nodiscard]] std::optional<config_index> intact_index(const node& index);
 /// Returns the index after publishing `next`, with at most `keep` generations.
 [[nodiscard]] config_index with_next(const config_index& seen, std::int64_t seen_mtime_ms, config_entry next,
@@ -63,8 +63,8 @@ inline constexpr const char* no_config_key =
     "or '='";
 [[nodiscard]] bool is_config_key(std::string_view key) noexcept;
 
-/// Puts the generation's number at the end of a random UUID, and marks the UUID with the reserved variant `e`. The names of
-/// the generation's parts contain the UUID, so the number can be recovered if the index is lost.
+/// Stores the generation's number at the end of a random UUID, and sets the UUID's variant digit to `e` to show that. The
+/// names of the generation's data znodes contain the UUID, so the number can be recovered if the index is lost.
 [[nodiscard]] std::string numbered_uuid(std::string uuid, std::uint64_t generation);
 /// Returns the number that numbered_uuid() has stored, or 0 for any other UUID.
 [[nodiscard]] std::uint64_t generation_in(std::string_view uuid);
@@ -76,10 +76,11 @@ inline constexpr const char* no_config_key =
 [[nodiscard]] std::vector<std::string> part_paths(const std::string& path, const config_entry& of);
 /// Returns the UUID in a name of the form data-<uuid>-<n>, or an empty string for any other name.
 [[nodiscard]] std::string_view uuid_of_part(std::string_view name);
-/// Returns the parts that belong neither to a generation in the index nor to an active publisher.
+/// Returns the data znodes that belong neither to a generation in the index nor to an active publisher.
 [[nodiscard]] std::vector<std::string> leftovers(const std::vector<std::string>& children, const config_index& all);
-/// Whether the store's children prove that some publication has succeeded. Failed attempts at the first publication can
-/// leave parts too, so the proof is a part of generation 2 or later, or parts of two generations without a number.
+/// Whether the store's children prove that a publication has succeeded. Data znodes of generation 1 prove nothing, because a
+/// failed first publication can leave them. A data znode of a later generation is proof. Releases up to 0.4.0 put no
+/// generation number into the names, so for them we require data znodes of two different publications.
 [[nodiscard]] bool shows_publication(const std::vector<std::string>& children);
 
 /// Joins the parts, verifies their size and checksum, and parses the content.

@@ -115,12 +115,12 @@ void config_publication::on_index(const node& index) {
   auto intact = intact_index(index);
   is_intact_ = intact.has_value();
   if (intact) return on_history(*std::move(intact));
-  // Reuse the recovered index. Recovering it again could mistake the pieces of our first attempt for a generation.
+  // Reuse the recovered index. A second recovery could mistake the znodes of our first attempt for a published generation.
   if (is_unchanged && known.current() != 0) return on_history(std::move(known));
   auto recovered = machine_step<config_index>([this](result<config_index> all) {
     if (!all) return on_unread(all.error());
-    // A publication of changes builds on the current content. The index was overwritten, so only the caller can tell which
-    // of the recovered generations was current.
+    // A config_changes needs the current content as its base. But the index was overwritten, so only the caller can tell
+    // which of the recovered generations was current.
     if (all->current() != 0 && std::holds_alternative<config_changes>(what_))
       return end(overwritten_index(path(), *all));
     on_history(*std::move(all));
@@ -194,7 +194,7 @@ void config_publication::load(std::uint64_t generation, next_step then) {
   load_generation(steps(), path(), *entry, std::move(loaded), remaining());
 }
 
-/// Only a publication of changes needs the current content, so a replacement or a rollback can repair a store.
+/// Only config_changes need the current content. So a replacement or a rollback can repair a damaged store.
 bool config_publication::needs_content(next_step then) const {
   return then != &config_publication::on_current || std::holds_alternative<config_changes>(what_);
 }
@@ -231,8 +231,8 @@ void config_publication::offer(config_content next) {
   switch_to(std::move(next));
 }
 
-/// Skips a publication that changes nothing, unless the stored generation is damaged. The content that was compared may come
-/// from this store's snapshot, which does not show that a piece was deleted or overwritten.
+/// Skips a publication that changes nothing, unless the stored generation is damaged. This function reads the generation
+/// again, because our cached copy does not show whether one of its znodes was deleted or overwritten.
 void config_publication::skip_unless_damaged() {
   auto loaded = [this](const result<config_content>& stored) {
     if (stored && *stored == current_) return skip_unless_outdated();

@@ -62,8 +62,9 @@ class config_publication final : public zkr::detail::multi_step_operation<config
   acl_list acl_;            // of the new generation
   config_content current_;
   std::shared_ptr<publish_progress> progress_;
-  std::string missing_;                     // the UUID of the generation whose parts were missing
-  std::pair<std::uint64_t, bool> lost_in_;  // the client's session at the last session_lost, and whether it was lost
+  std::string missing_;  // the UUID of the generation whose parts were missing
+  // The session's generation at the last `session_lost` error, and whether the session's state was `lost` then.
+  std::pair<std::uint64_t, bool> lost_in_;
   bool has_synced_ = false;
 };
 

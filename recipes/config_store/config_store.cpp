@@ -47,7 +47,6 @@ void publish_for(const follower_pointer& of, config_order what, config_store::ex
   begin_publication(of, std::move(what), expected, for_user(of, std::move(done)), std::move(wait));
 }
 
-/// The index and its znode's stat.
 struct index_seen {
   config_index all;
   stat_t stat;

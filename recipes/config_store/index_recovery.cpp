@@ -14,7 +14,7 @@
 namespace zkr::recipes {
 namespace {
 
-/// The complete generations, by the czxid of their first piece. An entry's number is 0 if its UUID has none.
+/// The complete generations, by the czxid of their first data znode. `generation` is 0 if the UUID contains no number.
 using found_generations = std::multimap<std::int64_t, config_entry>;
 
 /// Lists a store's pieces, and reads them one generation at a time.
@@ -35,7 +35,7 @@ class recovery_machine final : public settled_machine {
 
   void on_listed(settled<child_list> children) {
     if (!children) return fail(own_error(children.error()));
-    // If the index has been written since it was read, the pieces may be those of later publications.
+    // If the empty index has been written since we read it, the children may belong to later publications.
     if (may_be_new_ && (children->stat.version != 0 || !shows_publication(children->names))) return succeed();
     for (const auto& name : leftovers(children->names, {})) ++unread_[std::string(uuid_of_part(name))];
     read_next();
@@ -79,9 +79,9 @@ class recovery_machine final : public settled_machine {
   std::size_t missing_ = 0;
 };
 
-/// Builds an index in which each generation has a distinct number. If a generation's UUID contains no number, the generation
-/// gets the next newer generation's number minus one. The newest generation gets `version` - 1, because each publication
-/// raised the index's version by one, and so did the write that destroyed the index.
+/// Builds an index in which each generation has a distinct number. Most UUIDs contain the number. Any other generation is
+/// numbered one below its successor, or `version` - 1 if it is the newest. That works because each publication raised the
+/// index's version by one, and so did the write that destroyed the index.
 config_index index_of(const found_generations& found, std::int32_t version) {
   config_index all;
   auto successor = static_cast<std::uint64_t>(std::max(version, 1));

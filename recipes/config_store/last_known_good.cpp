@@ -16,8 +16,8 @@
 namespace zkr::recipes {
 namespace {
 
-// The first line is "zkr-config-file 2 CZXID ENTRY STORE CHECKSUM", with the checksum of the text before it. Version 1 has no
-// STORE. The configuration's text follows, whose size and checksum are in the entry.
+// The first line is "zkr-config-file 2 CZXID ENTRY STORE CHECKSUM". CHECKSUM covers the rest of that line, and version 1 has
+// no STORE. The configuration's text follows. ENTRY contains the size and the checksum of that text.
 constexpr std::string_view file_magic = "zkr-config-file ";
 constexpr std::size_t most_header_bytes = 65'536;
 

@@ -40,7 +40,7 @@ struct config_version {
 [[nodiscard]] result<std::optional<config_version>> read_last_known_good(const std::string& file,
                                                                          const std::string& store);
 
-/// Returns the error that reading gives for another store's file, and nothing for any other file.
+/// If the file belongs to another store, returns the error that read_last_known_good() would return.
 [[nodiscard]] std::optional<error> conflict_with_other_store(const std::string& file, const std::string& store);
 
 }  // namespace zkr::recipes

@@ -44,8 +44,8 @@ void publish_machine::begin() {
 /// Checks by its czxid that the index is still the znode that we have read. A recreated index could have the same version,
 /// which our later write would not notice. From now on the index cannot be deleted, because our marker znode is its child.
 ///
-/// The remaining parts are sent only after this reply. Otherwise they could overtake a throttled create of the marker, and
-/// other publishers delete any part that has no marker.
+/// We send the remaining data znodes only after this reply. If the server throttled the marker's create, they could otherwise
+/// be created first. Other publishers would then delete them, because they have no marker.
 void publish_machine::on_marked(settled<stat_t> index) {
   if (!index || index->czxid != settings_.seen_stat.czxid) {
     index ? conclude({emit_beaten}) : failed(own_error(index.error()));
@@ -152,10 +152,11 @@ void publish_machine::on_index(settled<node> index) {
   }
   if (!has_concluded()) judge(*index);
   if (std::ranges::any_of(children_, is_publisher_node)) act(emit_action{.what = emit_notice});
-  const auto now = intact_index(*index);  // Without the index, the parts are all that is left of the history.
+  // If the index is damaged, the data znodes are the only record of the history.
+  const auto now = intact_index(*index);
   auto names = leftovers(children_, now.value_or(config_index()));
-  // If the index is damaged, delete only our own parts, and only if the index has certainly never named them. A later repair
-  // of the index would otherwise mistake them for a published generation.
+  // If the index is damaged, delete only our own data znodes, and only if the index has certainly never named them. If we
+  // left them, a later repair of the index would mistake them for a published generation.
   const bool unused = index->stat.mzxid == settings_.seen_stat.mzxid || index->stat.czxid != settings_.seen_stat.czxid;
   if (!now) std::erase_if(names, [&](const auto& name) { return !unused || uuid_of_part(name) != entry_.uuid; });
   unanswered_ = names.size();

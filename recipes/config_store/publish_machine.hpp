@@ -34,8 +34,8 @@ class publish_machine final : public settled_machine {
   /// Another client has published first. Our generation was not published, and never will be.
   static constexpr int emit_beaten = 2;
 
-  /// @param open The result of keep_open(). The caller gets its result before the old generations are deleted, and may close
-  ///   the client at once.
+  /// @param open The result of keep_open(). It delays the client's close until old generations are deleted. The caller gets
+  /// its result earlier than that, and may close the client at once.
   publish_machine(publish_settings settings, std::shared_ptr<publish_progress> progress,
                   std::shared_ptr<void> open = nullptr);
 

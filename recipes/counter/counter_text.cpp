@@ -26,9 +26,9 @@ std::optional<std::int64_t> from_big_endian(std::string_view bytes) {
   return static_cast<T>(number);
 }
 
-/// Whether the bytes could be a decimal number in text form. This detects a client that uses the wrong format. A real int64
-/// is hardly ever mistaken for text: it would have to exceed 6 * 10^17, and fewer than one value in 10^9 matches. The test
-/// would not work for an int32, because a counter can reach 808,464,432, whose bytes are "0000".
+/// Whether the bytes could be a decimal number in text form, which means that a client uses the wrong format. A binary int64
+/// looks like text only if it exceeds 6 * 10^17, and fewer than one value in 10^9 does. The test would not work for an int32,
+/// because a counter can reach 808,464,432, whose bytes are "0000".
 bool looks_decimal(std::string_view bytes) {
   return bytes.find_first_not_of("0123456789+-. \t\r\n") == std::string_view::npos;
 }

@@ -63,7 +63,7 @@ void begin_leave(const operations& client, const member_node& own, handler<void>
   if (client.session().state == session_state::closed) return done(error(errc::closed, "double_barrier", own.path));
   auto left = [client, own, done = std::move(done)](result<void> answer) mutable {
     if (!answer) abandon(client, own);
-    // The member still leaves after an error, so the outcome is unknown, unless its znode was already gone.
+    // After an error, abandon() still deletes our znode. So the outcome is unknown, unless the znode was already gone.
     if (!answer && answer.error().code() != errc::ownership_lost) answer.error().set_sent(outcome::unknown);
     done(std::move(answer));
   };

@@ -86,9 +86,9 @@ void enter_machine::on_ready(settled<stat_t> ready) {
   look_again_ = false;
 }
 
-/// An event that `ready` was created or written lets us pass the barrier, even if our next read does not find `ready`.
-/// Curator's members may delete `ready` that quickly. After a disconnect the event proves nothing, because servers that were
-/// restored from a backup may have the `ready` of an earlier round.
+/// If an event reports that `ready` was created or written, we may pass the barrier. That holds even if our next read does
+/// not find `ready`, because Curator's members may delete it that quickly. After a disconnect the event proves nothing:
+/// servers that were restored from a backup may have the `ready` of an earlier round.
 void enter_machine::on_ready_change(watch_event_type what) {
   const bool was_written = what == watch_event_type::created || what == watch_event_type::data_changed;
   was_opened_ = was_opened_ || (was_written && !look_again_);
@@ -101,8 +101,7 @@ void enter_machine::on_change() {
 }
 
 void enter_machine::on_listed(settled<child_list> children) {
-  // If our znode was deleted, join again under a new name. Servers that are restored from a backup may bring back the old
-  // znode.
+  // If our znode was deleted, join again. We use a new name, because a restore from a backup may bring back the old znode.
   if (children.is(errc::no_node)) return begin();
   if (!children) return give_up(children.error());
   auto members = children->names;
@@ -141,8 +140,7 @@ void enter_machine::report_same_id(const std::vector<std::string>& others) {
                    "restarted, give each member its own id"));
 }
 
-/// Reads the stats of other libraries' members before opening, because a listing does not show which children are
-/// persistent.
+/// Before we open the barrier, checks that the members from other libraries are ephemeral. A listing does not show that.
 void enter_machine::examine(const std::vector<std::string>& members) {
   go_on("examining");
   unjudged_ = 0;
@@ -192,8 +190,7 @@ void enter_machine::on_other(const std::string& child, settled<stat_t> other) {
 }
 
 /// Opens the barrier by creating or rewriting `ready`, which makes `ready` newer than all members' znodes. The transaction
-/// checks that enough members still exist. Some may have left since the listing, and the members that have joined since
-/// would then pass the barrier with too few present.
+/// checks that enough of the listed members still exist. Otherwise, if some had left, the barrier could open for too few.
 void enter_machine::open(const std::vector<std::string>& members) {
   go_on("opening");  // The watch stays, because another member may open the barrier and leave meanwhile.
   const auto checks_in_a_request = most_check_bytes / (options_.path.size() + bytes_beside_path);
@@ -208,8 +205,8 @@ void enter_machine::open(const std::vector<std::string>& members) {
   } else {
     writes.create(ready_path(), {}, {.mode = create_mode::persistent, .acl = options_.acl});
   }
-  // A delayed copy cannot open a later round. The transaction checks this round's members, whose names are unique, and those
-  // members are gone before a later round's `ready` can have the expected version.
+  // A delayed copy of this transaction cannot open a later round, because it checks the unique names of this round's members.
+  // Those members are gone before a later round's `ready` can have the expected version.
   send_write(commit{std::move(writes)}, late_copy::accepted("It fails once the members that it checks have left."),
              &enter_machine::on_opened, &enter_machine::look);
 }

@@ -59,8 +59,8 @@ void leave_machine::decide(std::vector<std::string> members) {
   if (own_is_there_ && !we_are_lowest) remove(remove_node{path()});
 }
 
-/// Watches with a read, which sets a watch only if the znode exists. It needs the READ permission, without which
-/// servers send no events either (CVE-2024-23944).
+/// Watches a member's znode. Unlike `exists`, a read sets no watch on a missing znode. A read needs the READ permission, but
+/// so do watch events (CVE-2024-23944).
 void leave_machine::watch(const std::string& name) {
   enter("watching");
   const auto changed = [this] {
@@ -85,9 +85,8 @@ void leave_machine::clear() {
     remove_at(guarded.writes, join_path(directory_, ready_name), ready_->version);
     remove(std::move(guarded));
   }
-  // Send the deletion even if another client has already deleted our znode. The reply (`no_node`) makes our client record
-  // the znode as deleted, in detail::recipe_znodes. If the servers are later restored from a backup that has the znode, the
-  // client uses that record to delete the znode again.
+  // Send the deletion even if another client has already deleted our znode. On the reply `no_node`, our client records the
+  // znode as deleted (detail::recipe_znodes). If a restore from a backup brings the znode back, the client deletes it again.
   if (own_is_there_ || !has_removed_own_) remove(remove_node{path()});
   go_on_when_answered();
 }

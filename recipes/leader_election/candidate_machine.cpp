@@ -75,7 +75,7 @@ void candidate_machine::find_position(const std::vector<contender>& turns) {
   if (found == turns.end()) return contender_machine::find_position(turns);
   const auto own = static_cast<std::size_t>(found - turns.begin());
   const bool is_asked = request_ && request_->stage == handoff_stage::asked && is_own(request_->successor);
-  // Two candidates overtake regardless of priorities: the one that a pause reserves the leadership for, and a handoff's successor.
+  // A candidate overtakes regardless of priorities if the election is paused for its ID, or if it is a handoff's successor.
   const bool is_wanted = pause_ ? pause_->key == key_ : is_asked && turns.front().name == request_->leader;
   if (pause_ && own == 0 && !is_wanted) return wait_for_paused_id(turns, *pause_);
   // During a handoff, no candidate overtakes by priority, because it might overtake the successor.
@@ -87,9 +87,9 @@ void candidate_machine::find_position(const std::vector<contender>& turns) {
   if (failback_after_ && own != 0) consider_failback(turns, own);
   is_kept_back_ = own != 0 && std::any_of(turns.begin() + (pause_ ? 0 : 1), found,
                                           [this](const contender& one) { return outranks(one); });
-  // List the queue again when our predecessor leaves, if that may allow us to move up. There are two such cases. A candidate
-  // with a lower priority is ahead of us, and we could not overtake it yet. Or we are the successor of a handoff, and wait
-  // for candidates of release 0.8.0 to leave the queue for us.
+  // In two cases, we list the queue again when our predecessor leaves, because we may then be able to move up. Either a
+  // candidate with a lower priority is ahead of us, and we could not overtake it yet. Or we are a handoff's successor, and
+  // wait for candidates of release 0.8.0 to make way.
   set_list_when_woken(is_kept_back_ || (is_asked && own > 1));
   contender_machine::find_position(turns);
 }
@@ -117,8 +117,8 @@ std::vector<std::string> candidate_machine::choose_overtaken(const std::vector<c
   return names;
 }
 
-/// Overtakes waiting candidates by deleting their znodes. Those candidates then rejoin at the back. The transaction must not
-/// delete a leader's znode, so it checks that the `first` znode or the pause still exists, which keeps them from leading.
+/// Overtakes waiting candidates by deleting their znodes. Those candidates then rejoin at the back. None of them may have
+/// become the leader meanwhile. So the transaction checks that the `first` znode, or the pause, still exists.
 void candidate_machine::overtake(const std::string& first, const std::vector<std::string>& names) {
   ZKRECIPES_EXPECT(own_.has_value());
   transaction writes;
@@ -193,8 +193,8 @@ void candidate_machine::yield_for(const std::string& request) {
   act(emit_action{.what = emit_notice, .number = notice_yield});
 }
 
-/// Writes the next stage into the handoff request. We learn of success from our watch on the request, unless the requester
-/// has withdrawn the request by then.
+/// Writes the next stage into the handoff request. Normally our watch on the request reports the new stage. The watch misses
+/// it if the requester withdraws the request first.
 void candidate_machine::advance_request(handoff_stage to) {
   ZKRECIPES_EXPECT(request_.has_value());
   auto next = *request_;

@@ -8,10 +8,10 @@ namespace zkr::recipes {
 
 // ---- the flag -------------------------------------------------------------------------------------------------------
 
-/// Reads and watches the flag znode, which exists while the election is paused. A candidate must not take its turn during a
-/// pause. It may skip the listing before its turn only if this read has found no flag, and only until the watch fires or the
-/// connection drops. On one connection, the event for a new flag arrives before the event for a later deletion of the
-/// leader's znode. After a reconnect, servers report deletions first.
+/// Reads and watches the flag znode, which exists while the election is paused. A candidate must not lead during a pause, so
+/// it normally lists the queue before it leads. If this read finds no flag, the watch replaces that listing: the event for a
+/// new flag arrives before the event for a later deletion of the leader's znode. That order holds only on one connection,
+/// because servers report deletions first after a reconnect.
 void candidate_machine::read_flag() {
   needs_listing_ = true;
   ++flag_reads_;
@@ -40,7 +40,7 @@ void candidate_machine::on_flag(settled<stat_t> found) {
 
 // ---- the limit ------------------------------------------------------------------------------------------------------
 
-/// Records the current pause. A candidate without a znode ignores it, because it is about to list the queue.
+/// Records the current pause. A candidate that has no znode yet records none, because its next listing will show the pause.
 void candidate_machine::follow_pause(std::optional<pause_record> now) {
   if (!own_) now.reset();
   if (std::exchange(pause_, now) == now) return;
@@ -52,9 +52,9 @@ void candidate_machine::follow_pause(std::optional<pause_record> now) {
               [this, record = *now](settled<stat_t> own) { read_record(record, own ? *own : stat_t{}); });
 }
 
-/// Reads the record znode of a pause, and watches it, because resume() writes to it and a repeated pause replaces it. It
-/// also starts a timer for the rest of the pause's time limit. The time that had passed before we joined is the ctime of our
-/// znode minus the ctime of the record.
+/// Reads and watches the record znode of a pause. resume() writes to the record, and another pause() replaces it. This
+/// function also starts a timer for the rest of the pause's time limit. If the pause began before we joined, the time already
+/// used is the ctime of our znode minus the ctime of the record.
 /// @param own  The stat of our znode. It is set only for the first read, which starts the timer.
 void candidate_machine::read_record(const pause_record& record, std::optional<stat_t> own) {
   const auto on_read = [this, record, own](settled<node> found) {
@@ -91,8 +91,8 @@ void candidate_machine::end_pause(const pause_record& record) {
 
 // ---- the turn -------------------------------------------------------------------------------------------------------
 
-/// Called if we are first, but a pause reserves the leadership for another ID. We wait until that ID overtakes us, or the
-/// pause ends.
+/// Called if we are first, but the election is paused for another ID. We wait until the candidate with that ID overtakes us,
+/// or the pause ends.
 void candidate_machine::wait_for_paused_id(const std::vector<contender>& turns, const pause_record& record) {
   const auto cannot_overtake = [&](const contender& one) { return is_old_paused_id(one.name, record); };
   if (std::ranges::any_of(turns, cannot_overtake) && is_news("old " + record.uuid)) {

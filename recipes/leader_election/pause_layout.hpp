@@ -14,7 +14,7 @@ namespace zkr::recipes {
 using zkr::detail::belongs_to_pause;
 using zkr::detail::pause_flag;
 
-/// Returns the key of an ID or of a host's name.
+/// Returns the short key that stands for a candidate's ID, or for a host name, in the names of znodes.
 [[nodiscard]] std::string candidate_key(std::string_view id);
 /// Returns the key in the name of a candidate. It is empty for other clients, for locks, and for releases before 0.8.0.
 [[nodiscard]] std::string_view key_in(std::string_view name);

@@ -41,7 +41,6 @@ starter start_with(Start start, Options lock) {
 
 }  // namespace
 
-/// One of the locks.
 struct multi_lock::part {
   std::string path;
   starter start;
@@ -108,7 +107,7 @@ class multi_lock::acquisition : public std::enable_shared_from_this<acquisition>
     return held_locks(client_, std::move(paths), std::move(held_));
   }
 
-  /// Called after a failure, a timeout or a cancellation. Cancels the pending acquisition, whose handler releases the
+  /// Cancels the pending acquisition after a failure, a timeout or a cancellation. That acquisition's handler releases the
   /// locks.
   error abandon(const error& why) {
     stop_.request_stop();

@@ -13,7 +13,7 @@ namespace zkr::recipes {
 /// The callers that acquire a mutex through the same object. They queue locally, and share one contender znode. The
 /// holder passes the lock to the next local waiter, so up to `mutex_options::cohort` of them hold it in a row.
 ///
-/// `mutex_` guards all state, and no other code is called while it is held. The locks that it hands out keep it alive.
+/// `mutex_` guards all state, and no other code is called while `mutex_` is locked. Each held_lock keeps this object alive.
 class cohort : public std::enable_shared_from_this<cohort> {
  public:
   cohort(operations client, mutex_options at) : client_(std::move(client)), at_(std::move(at)) {}

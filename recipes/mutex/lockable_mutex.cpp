@@ -99,7 +99,7 @@ class lockable_mutex::state {
   std::condition_variable left_;
   bool entered_ = false;  // guarded by local_mutex_
 
-  // These belong to the thread that has entered, and reported_ belongs to the callback while it is registered.
+  // Only the thread that has passed enter() uses these members. While the callback is registered, only it uses `reported_`.
   held_lock lock_;
   bool reported_ = false;
   std::optional<std::stop_callback<loss_callback>> watching_;

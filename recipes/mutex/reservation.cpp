@@ -20,8 +20,8 @@ namespace zkr {
 namespace recipes {
 namespace {
 
-/// A *step*: the contender of an ordinary mutex whose parent is a reservation. The server does not delete a znode that has
-/// a child, so the reservation lasts at least as long as the step's lease. See PROTOCOL.md.
+/// Runs a *step*, which is one acquisition of the lock under a reservation. Its contender is a child of the reservation's
+/// znode. A znode with a child cannot be deleted, so the reservation lasts as long as the step's lease. See PROTOCOL.md.
 class step_machine final : public contender_machine {
  public:
   /// @param queue The settings of the lock's queue.
@@ -44,14 +44,15 @@ class step_machine final : public contender_machine {
 constexpr std::string_view touching_state = "touching";
 
 contender_settings queue_of_steps(contender_settings queue) {
-  queue.creates_parents = false;  // That could revive a deleted reservation while another client has the lock.
+  // Creating the parent could revive a deleted reservation while another client has the lock.
+  queue.creates_parents = false;
   return queue;
 }
 
 step_machine::step_machine(contender_settings queue, std::string reservation_id)
     : contender_machine(queue_of_steps(std::move(queue))), reservation_id_(std::move(reservation_id)) {}
 
-/// Another process may have made the reservation a moment ago, which a lagging server shows only after a write barrier.
+/// Finds the reservation after a write barrier, because a lagging server could hide one that another process has just made.
 void step_machine::begin() {
   enter("finding");
   fence_off();
@@ -108,7 +109,8 @@ class release_machine final : public settled_machine {
  private:
   void begin() override;
   void on_lock_listed(settled<child_list> children);
-  /// Fails the call. The error differs if one of `pads` (placeholder znodes) belongs to a waiting `reserve` with our ID.
+  /// Fails the call, because there is no reservation. If a reserve() with our ID is still waiting, the error says so. `pads`
+  /// are the placeholder znodes of the waiting calls.
   void look_for_waiter(std::vector<std::string> pads);
   void list_steps();
   void on_steps(settled<child_list> steps);
@@ -122,7 +124,7 @@ class release_machine final : public settled_machine {
 release_machine::release_machine(std::string lock, std::string reservation_id)
     : settled_machine("mutex", std::move(lock)), reservation_id_(std::move(reservation_id)) {}
 
-/// A call keeps to the reservation that it has found, so that it never deletes a later one with the same ID.
+/// Once a call has found its reservation, it does not search again. So it never deletes a later one with the same ID.
 void release_machine::begin() {
   enter(reservation_.empty() ? "finding" : "waiting");
   fence_off();
@@ -149,7 +151,7 @@ void release_machine::look_for_waiter(std::vector<std::string> pads) {
   auto pad = join_path(path(), pads.back());
   pads.pop_back();
   ask(read_node{std::move(pad)}, [this, pads = std::move(pads)](settled<node> found) {
-    if (found.is(errc::no_node)) return begin();  // The pad may have become our reservation.
+    if (found.is(errc::no_node)) return begin();  // That waiter may have made our reservation by now.
     if (!found || found->data != reservation_id_) return look_for_waiter(pads);
     std::ostringstream text;
     text << "a call of reserve for \"" << reservation_id_ << "\" is still waiting, and will take the lock; stop the "
@@ -183,9 +185,8 @@ void release_machine::on_removed(settled<reply_value> removed) {
   fail(removed.error());
 }
 
-/// Returns the mutex's queue settings, but turns off the release marks, by which a releasing holder writes its name into the
-/// parent's data. A reservation writes no such mark. A lock held under a reservation must not write one, because its parent
-/// is the reservation's znode, whose data is the reservation's ID.
+/// Returns the mutex's queue settings, except that a releasing holder does not write its name into the parent's data. A
+/// reservation never does that. A lock under a reservation must not, because it would overwrite the reservation's ID.
 contender_settings queue_without_marks(const mutex_options& at, wait_mode if_blocked) {
   auto queue = mutex_queue(at);
   queue.marks_from.reset();

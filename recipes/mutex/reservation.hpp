@@ -7,8 +7,8 @@
 #include "recipes/common/contenders/contender_machine.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 
-// These functions start the calls for a reservation. `done` runs on the client's inner strand, or inside the call. Its
-// value is unset if `if_blocked` is `try_once` and the call would have to wait.
+// These functions start the calls for a reservation. `done` runs on the client's inner strand, or inside the call. `done`
+// receives an empty value if the call would have to wait and `if_blocked` is `try_once`.
 namespace zkr::recipes {
 
 void start_reserve(const operations& client, const mutex_options& at, std::string id, duration idle_limit,

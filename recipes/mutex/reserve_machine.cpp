@@ -9,8 +9,8 @@
 namespace zkr::recipes {
 namespace {
 
-/// A `reserve` call puts this constant into the fourth group of the UUID in its znodes' names. The constant tells other calls
-/// that the fifth group begins with digits of the reservation's key, which is derived from the reservation's ID.
+/// The fourth group of the UUID in the znode names of a `reserve` call. This value tells other calls that the fifth group
+/// begins with six digits of the reservation's key. The key is derived from the reservation's ID.
 constexpr std::string_view keyed_group = "e1d0-";
 constexpr std::size_t keyed_group_at = zkr::detail::uuid_layout::flags.at;
 constexpr duration unreadable_call_pause = std::chrono::seconds(10);
@@ -24,9 +24,9 @@ reserve_machine::reserve_machine(contender_settings queue, duration idle_limit) 
 
 // ---- joining --------------------------------------------------------------------------------------------------------
 
-/// Creates our znode and two placeholder znodes (pads) after it. A waiter may take the lock without listing the queue,
-/// judging only by the three contenders ahead of it, and would then miss the reservation. With the pads, those three znodes
-/// all belong to this call, which never allows that shortcut.
+/// Creates our znode, followed by two placeholder znodes (pads). A waiter skips listing the queue if one of the three
+/// contenders ahead of it signals a release. Such a waiter would miss the reservation. With the pads, all three znodes ahead
+/// of the next waiter are ours, and they never signal a release.
 void reserve_machine::join(std::string stem) {
   if (needs_parents_) make_directory(path(), parent_options());
   std::vector<std::string> stems{stem};
@@ -40,8 +40,8 @@ void reserve_machine::join(std::string stem) {
       [this, stem](settled<committed> made) { on_joined(stem, made); }, [this, stems] { on_join_lost(stems); });
 }
 
-/// Returns a UUID that includes digits of the key that is derived from our reservation ID. A later `reserve` call can then
-/// see from our znodes' names that its ID differs from ours, and need not watch our znodes.
+/// Returns a UUID that includes a short hash of our reservation ID. A later `reserve` call with another ID thus sees from
+/// the names alone that it need not watch our znodes.
 std::string reserve_machine::own_uuid() const {
   auto made = uuid();
   if (made.size() == zkr::detail::uuid_layout::length) made.replace(keyed_group_at, key_digits().size(), key_digits());
@@ -116,9 +116,8 @@ void reserve_machine::find_position(const std::vector<contender>& queue) {
   contender_machine::find_position(queue);
 }
 
-/// Takes over an existing reservation with our ID, by writing to it. The write raises the reservation's version, so a
-/// deletion that is still in flight fails. An earlier release call, or a waiter that found the reservation idle, may have
-/// sent one.
+/// Takes over an existing reservation with our ID. An earlier release, or a waiter that found the reservation idle, may have
+/// sent a deletion that is still in flight. We write to the reservation, so that this deletion fails its version check.
 void reserve_machine::adopt(const std::string& reservation, const reservation_name& stored) {
   if (stored.idle_limit && (!name_.idle_limit || *stored.idle_limit < *name_.idle_limit)) {
     return leave_with(own_error(errc::invalid_state, "the lock is already reserved for \"" + settings().id +
@@ -139,8 +138,7 @@ void reserve_machine::adopt(const std::string& reservation, const reservation_na
 }
 
 /// Replaces our znodes with the reservation, which keeps our sequence number. The fencing token is the czxid of our queue
-/// znode. The reservation's own czxid is higher than the tokens of the waiters that get the lock after us, so it cannot be
-/// used.
+/// znode. The reservation's own czxid would be too high: the waiters that get the lock after us already have lower czxids.
 void reserve_machine::on_turn() {
   ZKRECIPES_EXPECT(own_.has_value());
   enter("converting");
@@ -162,8 +160,8 @@ void reserve_machine::on_turn() {
   send_write(commit{std::move(writes)}, late_copy::use_new_name(own_->path), then, &reserve_machine::stop_conversion);
 }
 
-/// Deletes our znode after the reply to the transaction that creates the reservation was lost. Once the znode is gone, that
-/// transaction has been applied or never will be. The next listing shows which.
+/// Handles a lost reply to the transaction that creates the reservation. That transaction needs our queue znode, so it can
+/// no longer be applied once we have deleted the znode. The next listing shows whether the reservation exists.
 void reserve_machine::stop_conversion() {
   send_write(remove_node{own_->path}, late_copy::use_new_name(own_->path), [this] { rejoin(); });
 }

@@ -15,7 +15,7 @@ class reserve_machine final : public contender_machine {
   /// Emitted on success. Its `number` is the fencing token.
   static constexpr int emit_reserved = emit_taken + 1;
 
-  /// @param queue  Its `id` is that of the reservation.
+  /// @param queue  `queue.id` is the reservation's ID.
   reserve_machine(contender_settings queue, duration idle_limit);
 
  private:
@@ -38,7 +38,7 @@ class reserve_machine final : public contender_machine {
 
   reservation_name name_;
   std::vector<std::string> pads_;
-  std::string watched_call_;  // A placeholder znode of the earliest call that may have our ID.
+  std::string watched_call_;  // The path of a pad of the first waiting `reserve` call that may have our ID.
   bool needs_parents_ = false;
 };
 

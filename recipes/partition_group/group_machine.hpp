@@ -9,8 +9,8 @@
 
 namespace zkr::recipes::partitions {
 
-/// The base of a group's machines. Events only record what is to be done, and call proceed(). The machine runs one job at a
-/// time, so work that arrives during a job shares the requests of the next one.
+/// The base class of a group's state machines. An event handler only records the work to do, and calls proceed(). The
+/// machine runs one job at a time. All work that arrives during a job is batched into later jobs.
 class group_machine : public settled_machine {
  protected:
   /// A znode or a list of children that the machine follows with one-shot watches.
@@ -23,7 +23,7 @@ class group_machine : public settled_machine {
 
   /// Starts a job, which must end with job_done() or retry_later(). Returns false if there is nothing to do.
   virtual bool start_job() = 0;
-  /// Receives the error of a job that will be retried. It reports the first error of a series.
+  /// Receives the error of a job that will be retried. It reports the error, unless the previous error had the same code.
   virtual void on_trouble(const error& why);
 
   /// Starts the first job of a session, after a write barrier that brings the server up to date.

@@ -13,7 +13,6 @@
 // The paths and the data of a group's znodes. PROTOCOL.md has the table.
 namespace zkr::recipes::partitions {
 
-/// The children of a group's znode.
 inline constexpr std::array<std::string_view, 9> group_children{"config", "members", "drained",     "planner", "plan",
                                                                 "owners", "epochs",  "checkpoints", "routes"};
 /// The data of `config` starts with this and the format's version.
@@ -25,7 +24,7 @@ inline constexpr std::string_view group_recipe = "partition_group";
 using number_list = std::vector<int>;
 
 struct group_paths {
-  // The children that the tool reads too.
+  // The names of the child znodes that `zkr` also reads.
   static constexpr std::string_view config = "config", members = "members", drained = "drained", planner = "planner";
   static constexpr std::string_view plan = "plan", owners = "owners", epochs = "epochs";
   /// The children that outlast the members' sessions, and that have to agree with each other.

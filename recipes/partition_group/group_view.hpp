@@ -7,7 +7,7 @@
 
 namespace zkr::recipes::partitions {
 
-/// Returns the settings of a cache for map_of(). A cache that does not watch also reads the plan.
+/// Returns the settings of a tree cache for map_of(). The cache includes the plan only if it sets no watches.
 [[nodiscard]] cache_settings group_cache(const std::string& root, cache_watch watch);
 [[nodiscard]] partition_map map_of(const tree_snapshot& tree);
 

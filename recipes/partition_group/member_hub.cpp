@@ -10,7 +10,7 @@
 namespace zkr::recipes::partitions {
 namespace {
 
-/// Holds the one grant that the partitions of a claim transaction share. It has no znode of its own.
+/// Holds the lease that is shared by all partitions that were claimed in one transaction. This machine creates no znode.
 class claim_lease_machine final : public settled_machine {
  public:
   claim_lease_machine(take_grant what, std::int64_t session)
@@ -98,7 +98,8 @@ void member_hub::look_at_acls(const call_options& wait) {
   on_machine_thread(client_).async_children(paths / "members", std::move(on_listed), {}, wait);
 }
 
-/// Starts the member, unless its ACL would lock the running members out of the epoch and checkpoint znodes, which outlive it.
+/// Starts the member. Fails if the member's ACL would deny the running members access to the epoch and checkpoint znodes
+/// that it creates. Those znodes stay after the member has left.
 void member_hub::start(bool shuts_others_out) {
   if (shuts_others_out) {
     return std::exchange(joining_, nullptr)(

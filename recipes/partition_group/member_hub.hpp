@@ -22,7 +22,7 @@ class member_hub final : public driver::listener,
   /// Returns a subscription whose destruction stops the callbacks.
   [[nodiscard]] subscription callbacks() const { return gate_.handle(); }
   // These handlers run on the client's inner strand, or inside the call.
-  /// With `outlasts_session`, the member also waits for the session of another member with its ID to expire.
+  /// If `outlasts_session` is true, and another member has our ID, join() also waits for that member's session to expire.
   void join(handler<void> done, call_options wait, bool outlasts_session);
   void leave(leave_request how, handler<void> done);
   /// Calls `done` when the member has left, for whatever reason. Call await_end() at most once.
@@ -59,7 +59,7 @@ class member_hub final : public driver::listener,
   const bool has_on_revoked_;
   const operations for_handlers_;
   const report_gate gate_;
-  partition_handlers* const handlers_;  // used only by the reports of gate_
+  partition_handlers* const handlers_;  // used only inside the callbacks that `gate_` runs
   std::stop_source planning_;
   std::atomic<bool> failed_ = false;
 
@@ -75,7 +75,7 @@ class member_hub final : public driver::listener,
   bool joined_ = false;
   bool stopped_ = false;
   std::optional<result<void>> ended_;
-  std::optional<duration> first_grace_;  ///< From the first request to leave. Later requests do not change it.
+  std::optional<duration> first_grace_;  ///< The grace period of the first call of leave().
   std::vector<handler<void>> leaving_;
   handler<void> on_end_;
 };

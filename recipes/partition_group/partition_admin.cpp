@@ -13,7 +13,7 @@ namespace zkr {
 namespace recipes::partitions {
 namespace {
 
-/// One administrative change. Each is idempotent, so after a conflict or a lost reply it starts again.
+/// One administrative change. Every change is idempotent, so it is simply retried after a conflict or a lost reply.
 struct admin_change {
   std::optional<bool> paused = std::nullopt;
   std::optional<int> count = std::nullopt;
@@ -67,9 +67,9 @@ class admin_machine final : public settled_machine {
     });
   }
 
-  /// Creates or deletes the member's znode in `drained`, if `changes` is true. The transaction always raises the version of
-  /// `config`, so that a delayed transaction of an earlier call, from any client, fails instead of undoing this change. If
-  /// the ACL forbids writing `config`, the transaction only checks the version.
+  /// Creates or deletes the member's znode in `drained`, if `changes` is true. The transaction also raises the version of
+  /// `config`. A delayed transaction of any client's earlier call then fails, and cannot undo this change. If the ACL
+  /// forbids writing `config`, the transaction only checks the version.
   void set_drained(bool changes = true) {
     transaction writes;
     if (may_write_config_) set_at(writes, paths_ / "config", config_.data, config_.stat.version);

@@ -13,7 +13,7 @@ namespace {
 using seat = std::size_t;
 constexpr seat no_seat = std::numeric_limits<seat>::max();
 
-/// The working state of next_plan(), by partition instead of by member.
+/// The plan that next_plan() is building. It is indexed by partition, whereas the stored plan is indexed by member.
 class plan_draft {
  public:
   plan_draft(const group_config& config, std::vector<planned_member> members)
@@ -137,8 +137,8 @@ class plan_draft {
     }
   }
 
-  /// Moves partitions away from members that are over their quota. It prefers a move to the partition's standby, and
-  /// moves newly promoted partitions last.
+  /// Moves partitions away from members that are over their quota, preferably to a partition's standby. A partition whose
+  /// standby has just become its owner is moved last.
   void move_excess() {
     const auto is_excess = [&](const part& one) { return takes_more(one.owner) && room(one.owner) < 0; };
     for (auto& one : parts_) {

@@ -8,7 +8,7 @@ namespace zkr::recipes::partitions {
 
 struct planned_member {
   member_plan plan;
-  /// The member is within its grace period. It keeps what it has, and gets nothing new.
+  /// The member has left, but its grace period has not ended. It keeps its partitions, and gets no new ones.
   bool absent = false;
 
   friend bool operator==(const planned_member&, const planned_member&) = default;

@@ -257,7 +257,7 @@ class planner_machine final : public group_machine {
   std::map<std::string, absence> absences_;
   std::size_t reading_ = 0;
   bool plans_loaded_ = false;
-  /// A write has failed with no_auth, so the plans that are loaded next are marked `is_foreign`, and will be recreated.
+  /// A write has failed with no_auth. The planner therefore deletes and recreates the plan znodes that it loads next.
   bool write_was_forbidden_ = false;
   bool changed_ = false;
   bool listed_ = false;  ///< The members have been listed since the last plan.
@@ -268,8 +268,8 @@ class planner_machine final : public group_machine {
 void run_planner(const operations& client, const std::string& root, const std::string& id, const acl_list& acl,
                  const std::stop_token& stop, const std::function<void(const error&)>& on_failure) {
   auto lead = [client, root, acl, stop](leadership term) {
-    // End the planner on `stop` as well as on at_risk(). `stop` also fires at_risk(), but later and on another thread, so the
-    // planner might otherwise release its leadership only after the member has left.
+    // End the planner when either `stop` or at_risk() fires. `stop` also triggers at_risk(), but later and on another
+    // thread. With at_risk() alone, the planner might still be the leader after the member has left.
     const auto until = std::make_shared<zkr::detail::either_stop>(term.at_risk(), stop);
     run_machine(client, std::make_unique<planner_machine>(root, acl, std::move(term)),
                 handler<void>([until](const result<void>&) {}), {.stop = until->token()});

@@ -11,9 +11,9 @@ bool have_same_firings(const job_schedule& one, const job_schedule& other, job_t
   using namespace std::chrono_literals;
   if (one.text() == other.text()) return true;
   if (one.approximate_period() || other.approximate_period()) return false;
-  // Compare samples of the two schedules' firings. Each pair gives the least distance between samples, and their number. The
-  // four pairs step through the minutes, the hours, the days (of month and week) and the months. The samples of the months
-  // also reveal differences between the time zones' offsets.
+  // Compare samples of the two schedules' firings. Each entry of `walks` is a minimum step between samples, and a number of
+  // samples. The entries cover the minutes, the hours, the days and the months. The monthly samples also reveal different
+  // time zone offsets.
   constexpr std::array<std::pair<std::chrono::milliseconds, int>, 4> walks{
       {{1ms, 60}, {1h, 25}, {24h, 62}, {28 * 24h, 14}}};
   for (const auto& [step, count] : walks) {
@@ -32,8 +32,8 @@ std::chrono::milliseconds early_start_wait(const job_schedule& schedule, job_tim
   const auto previous = schedule.latest_at(now);
   const auto next = schedule.next_after(now);
   if (schedule.approximate_period() || !previous || !next) return {};
-  // A call counts as early for the next firing only in about the last 1% of the period. With a short period, a call that
-  // comes before then may be a very late call for the previous firing.
+  // Only a call in about the last 1% of the period counts as early for the next firing. A call before that may be a late
+  // call for the previous firing, such as a call that starts 59 s late in a job for every minute.
   const bool is_early = *next - now <= std::min(longest_job_wait, (now - *previous) / 100);
   return is_early ? *next - now : std::chrono::milliseconds();
 }

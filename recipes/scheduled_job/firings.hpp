@@ -14,15 +14,15 @@ inline constexpr std::chrono::milliseconds longest_job_wait = std::chrono::secon
 /// Whether two schedules fire at the same instants, judged by samples from the year after `now`.
 [[nodiscard]] bool have_same_firings(const job_schedule& one, const job_schedule& other, job_time now);
 
-/// Returns the time until the next firing if a call at `now` has been started early for that firing, and otherwise zero.
+/// Returns the time until the next firing if a call at `now` counts as an early start of that firing. Otherwise returns 0.
 [[nodiscard]] std::chrono::milliseconds early_start_wait(const job_schedule& schedule, job_time now);
 
-/// Whether a call at the time `called` is meant for a later firing than `firing`, or `firing` is not in `schedule` at all.
-/// With job_schedule::once_per(), use this function only for a retry that an operator has requested, because the host's clock
-/// may be wrong.
+/// Whether a call at the time `called` belongs to a later firing than `firing`. Also true if `schedule` has no such
+/// `firing`. For job_schedule::once_per(), the result depends on the host's clock, which may be wrong. Use it there only for
+/// a retry that an operator has requested.
 [[nodiscard]] bool is_other_firing(const job_schedule& schedule, job_time firing, job_time called);
 
-/// Returns the zone in a result of job_schedule::text(). It is empty for a period.
+/// Returns the time zone in `text`, which comes from job_schedule::text(). Returns "" if the schedule is a period.
 [[nodiscard]] std::string_view zone_of_schedule(std::string_view text);
 
 /// Whether `schedule` would have the same firings in another zone. It is false if that zone cannot be loaded.

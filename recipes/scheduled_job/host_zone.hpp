@@ -17,8 +17,8 @@ namespace zkr::recipes {
 /// Like job_schedule::parse(), for `--time-zone`. If `zone` is empty, a cron expression is in this host's zone.
 [[nodiscard]] result<job_schedule> parse_local_schedule(std::string_view text, const std::string& zone);
 
-/// Checks that a schedule in this host's zone has the same firings by `TZ`, by `CRON_TZ` and by the system's zone. Crons
-/// differ in which of the three they obey, and pass both variables on to the job in any case.
+/// Checks that a schedule has the same firings in three zones: that of `TZ`, that of `CRON_TZ`, and the system's. Cron
+/// implementations differ in which zone they obey, but all pass both variables to the job.
 ///
 /// @par Errors  invalid_argument, if the firings differ, or if one of the zones cannot be used.
 [[nodiscard]] result<void> check_zones_of_cron(const job_schedule& schedule, job_time now,

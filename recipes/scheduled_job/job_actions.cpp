@@ -15,7 +15,8 @@
 namespace zkr::recipes {
 namespace {
 
-/// Makes `resume` skip the firings during the pause. An earlier firing that could still run is recorded as missed.
+/// Makes the `resume` entry skip the firings that fell into the pause. A firing that was still due when the pause began is
+/// recorded as missed.
 void skip_paused_firings(job_history& history, const job_schedule& schedule, job_time paused, job_record& resume) {
   const auto last = schedule.latest_at(resume.started);
   if (schedule.approximate_period() || !last || *last <= std::max(paused, resume.scheduled)) return;

@@ -12,7 +12,7 @@ namespace zkr::recipes {
 [[nodiscard]] const job_record* current_pause(const std::vector<job_record>& records);
 /// Whether a firing lies between a pause and its resume.
 [[nodiscard]] bool was_paused_at(const std::vector<job_record>& records, job_time firing);
-/// Returns the firing of a retry that has not run yet.
+/// Returns the firing for which an operator has requested a retry, if that retry has not run yet.
 [[nodiscard]] std::optional<job_time> pending_retry(const std::vector<job_record>& records);
 /// Returns the last firing, if it has failed or was missed.
 [[nodiscard]] std::optional<job_time> failed_firing(const job_history& history);

@@ -7,8 +7,7 @@
 namespace zkr::recipes {
 namespace {
 
-/// The server's clock is trusted if it is this close to confirmed_time(), because a host has then just agreed with that
-/// clock.
+/// If the server's clock is this close to confirmed_time(), some host's clock has just agreed with it, so it is trusted.
 constexpr std::chrono::milliseconds recently_confirmed = std::chrono::minutes(1);
 
 clock_verdict blame_clock(wrong_clock wrong, const job_clocks& shown, std::string_view evidence) {
@@ -21,7 +20,7 @@ clock_verdict blame_clock(wrong_clock wrong, const job_clocks& shown, std::strin
                              of_host ? server : host, job_time_text(of_host ? shown.server : shown.host), evidence)};
 }
 
-/// If two clocks disagree, other evidence has to decide. The strongest evidence is checked first.
+/// Decides which of two disagreeing clocks is wrong. The strongest evidence is checked first.
 clock_verdict find_wrong_clock(const job_clocks& shown, job_time confirmed, bool is_known_error,
                                std::chrono::milliseconds limit) {
   const bool host_is_behind = confirmed - shown.host > limit;
@@ -72,7 +71,7 @@ clock_verdict judge_clocks(const job_clocks& shown, job_history& history, std::c
   auto& noted = history.server_ahead;
   const bool is_known_error = noted && std::chrono::abs(ahead - *noted) < std::min(limit, std::chrono::abs(ahead));
   if (std::max(ahead, -ahead - shown.round_trip) <= limit) {
-    // Keep the note of an error that still exists, even if it is within our limit. Another host may have a smaller limit.
+    // Keep `server_ahead` while the server's clock is still off by that amount. Another host may have a smaller `limit`.
     if (!is_known_error) noted.reset();
     return {};
   }

@@ -8,7 +8,7 @@
 // Decides which of two wall clocks is wrong, the host's or the ZooKeeper leader's. PROTOCOL.md states the rules.
 namespace zkr::recipes {
 
-/// How far a run may be dated ahead of a clock before one of the two clocks counts as wrong.
+/// If a recorded run started more than this far in the future, either its writer's clock or the reader's clock is wrong.
 inline constexpr std::chrono::minutes job_clock_tolerance{10};
 
 enum class wrong_clock { none, host, server, either };
@@ -23,20 +23,20 @@ struct job_clocks {
 
 struct clock_verdict {
   wrong_clock wrong = wrong_clock::none;
-  std::string text = {};  ///< For the operator, unless the clocks agree.
+  std::string text = {};  ///< A warning for the operator. It is empty if the clocks agree.
 };
 
 /// The largest difference at which two clocks agree.
 [[nodiscard]] std::chrono::milliseconds largest_skew_of(const scheduled_job_options& options);
 
-/// Returns the clock that has not kept pace with the host's monotonic clock, if the other one has.
+/// Returns the wall clock that has not advanced by `elapsed` (monotonic time). Returns `none` unless exactly one has jumped.
 [[nodiscard]] wrong_clock which_has_jumped(const job_clocks& before, const job_clocks& after, duration elapsed,
                                            std::chrono::milliseconds limit);
 
 /// Returns a time that has certainly passed, or the epoch if the history has none.
 [[nodiscard]] job_time confirmed_time(const job_history& history);
 
-/// Judges the clocks. It notes an error of the server's clock in `history`, and removes that note when the error is gone.
+/// Decides which clock is wrong, if any. Keeps `history.server_ahead` set for as long as the server's clock is wrong.
 [[nodiscard]] clock_verdict judge_clocks(const job_clocks& shown, job_history& history,
                                          std::chrono::milliseconds limit);
 

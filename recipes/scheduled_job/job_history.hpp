@@ -37,7 +37,8 @@ struct firing_range {
 
 struct job_history {
   std::vector<job_record> records = {};  ///< The newest first.
-  /// For job_schedule::once_per(): when a host last found the job not due, if that was half a period or more after a run.
+  /// For job_schedule::once_per(): the time of the last call that found the job not due. Calls within half a period after
+  /// the last success are not recorded.
   std::optional<job_time> polled = {};
   /// The time of the newest entry whose writer found that its clock and the server's agree.
   std::optional<job_time> confirmed = {};
@@ -49,7 +50,7 @@ struct job_history {
   friend bool operator==(const job_history&, const job_history&) = default;
 };
 
-/// Whether no more runs of the entry's firing, or of an earlier one, may start.
+/// Whether the entry closes its firing, which means that neither this firing nor an earlier one may run any more.
 [[nodiscard]] bool closes_firing(const job_record& record) noexcept;
 /// Whether the entry is a run that has not succeeded.
 [[nodiscard]] bool is_unsuccessful_run(const job_record& record) noexcept;

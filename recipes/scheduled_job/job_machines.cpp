@@ -15,8 +15,8 @@ job_update_machine::job_update_machine(settings with)
 void job_update_machine::begin() {
   if (!with_.read_clock) return read_history();
   enter("reading_clock");
-  // An operator's request holds no lock, and the lock's directory may then not exist. It uses the history znode as the
-  // parent.
+  // For an operator's request, create the znode below the history znode. Such a request takes no lock, so the lock's
+  // directory may not exist.
   const auto probe = join_path(with_.fence.operations().empty() ? path() : with_.path, "clock-" + uuid());
   auto writes = with_.fence;
   writes.create_with_stat(probe).remove(probe);

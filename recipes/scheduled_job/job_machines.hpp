@@ -38,10 +38,10 @@ class job_update_machine final : public settled_machine {
   std::string written_;  // the data of our write, once it has been sent
 };
 
-/// Reads the history. Its verdict has the data, or "[]" if there is no history.
+/// Reads the history. The machine's result is the znode's data, or "[]" if there is no history.
 class job_read_machine final : public settled_machine {
  public:
-  /// @param until  If it is set, the machine watches the history until its data satisfies this.
+  /// @param until  If set, the machine watches the history until this function returns true for the data.
   explicit job_read_machine(const std::string& job, std::function<bool(std::string_view)> until = {})
       : settled_machine("scheduled_job", job_history_path(job)), until_(std::move(until)) {}
 

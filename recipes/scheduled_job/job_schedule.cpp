@@ -48,7 +48,7 @@ namespace {
 constexpr std::int64_t seconds_per_day = 86'400;
 /// Cron treats a change of three hours or more as a clock correction, not as daylight saving time.
 constexpr std::int64_t longest_clock_change = std::int64_t{3} * 3'600;
-/// The search for a firing ends after this time, within which even 29 February falls on every day of the week.
+/// The search for a firing ends after 41 years. In that time, even 29 February falls on every day of the week.
 constexpr std::int64_t longest_search = std::int64_t{41} * 366 * seconds_per_day;
 
 struct cron_field_kind {
@@ -83,7 +83,7 @@ std::optional<int> cron_value(std::string_view text, const cron_field_kind& kind
   return number && *number >= kind.least && *number <= kind.most ? number : std::nullopt;
 }
 
-/// Parses one element of a list: `*`, `N` or `N-M`, of which the first and the last may have a `/STEP`.
+/// Parses one element of a comma-separated field: `*`, `*/STEP`, `N`, `N-M` or `N-M/STEP`.
 result<std::uint64_t> cron_range(std::string_view text, const cron_field_kind& kind) {
   const auto invalid = [&](std::string_view advice) {
     return error::with_detail(errc::invalid_argument, fmt::format("invalid {} '{}'; {}", kind.name, text, advice));

@@ -11,9 +11,9 @@ namespace zkr::recipes {
 struct local_reading {
   enum class kind { unique, skipped, repeated };
   kind is = kind::unique;
-  std::int64_t before = 0;      ///< By the offset before the clock change.
+  std::int64_t before = 0;      ///< The instant according to the UTC offset before the clock change.
   std::int64_t transition = 0;  ///< The instant of the clock change.
-  std::int64_t after = 0;       ///< By the offset after the clock change.
+  std::int64_t after = 0;       ///< The instant according to the UTC offset after the clock change.
 };
 
 /// The rules of a time zone. This base class is UTC.
@@ -35,7 +35,7 @@ struct loaded_zone {
   std::string problem = {};                         ///< Why this zone, or any zone, cannot be loaded.
 };
 
-/// Loads a zone from the system's database. The tool has its own definition, which loads this one from a module.
+/// Loads a zone from the system's database. `zkr` replaces this function with a stub that loads it from a module.
 [[nodiscard]] loaded_zone load_time_zone(const std::string& name);
 
 }  // namespace zkr::recipes

@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-// The end of a time zone file (RFC 8536), which says what applies after the last clock change that the file lists. A
-// "slim" file relies on it for the present, and cctz 2.3 misreads it.
+// Reads the rule at the end of a time zone file (RFC 8536). The rule applies after the last clock change that the file
+// lists. A file in the "slim" format needs the rule even for the present, and cctz 2.3 misreads the rule.
 namespace zkr::recipes {
 
 /// The meaning of a POSIX time zone string, such as "CET-1CEST,M3.5.0,M10.5.0/3".

@@ -59,9 +59,8 @@ void semaphore_machine::find_position(const std::vector<contender>& queue) {
   if (settings().if_blocked == wait_mode::wait) {
     look_for_room({queue.begin(), std::next(own)});
   } else if (position + static_cast<std::ptrdiff_t>(count_) <= permits_) {
-    // A try-lock does not wait for the semaphore's internal lock, because that lock's holder may be just another try-lock
-    // while permits are free. It creates its lease znodes now, and their position among the leases decides whether it gets
-    // the permits.
+    // A try-lock skips the semaphore's internal lock, because another try-lock may hold that lock while permits are free.
+    // Create our lease znodes now. Their position among the leases decides whether we get the permits.
     has_overtaken_ = true;
     std::copy_if(queue.begin(), own, std::back_inserter(overtaken_waiters_),
                  [](const contender& one) { return semaphore_room::is_waiter(one.name); });
@@ -70,9 +69,9 @@ void semaphore_machine::find_position(const std::vector<contender>& queue) {
   contender_machine::find_position(queue);
 }
 
-/// Lists the leases, and takes our permits without the internal lock if enough are free for us and for all earlier
-/// contenders. We keep waiting in the queue until the listing arrives. Room that it shows cannot vanish meanwhile, because
-/// earlier contenders can only leave, and later ones leave room for us.
+/// Lists the leases. If enough permits are free for us and for all earlier contenders, we take ours without the internal
+/// lock. We stay in the queue meanwhile. The result cannot become outdated, because earlier contenders can only leave, and
+/// later contenders leave permits free for us.
 void semaphore_machine::look_for_room(std::span<const contender> up_to_ours) {
   if (semaphore_room::count_fitting(up_to_ours, {}) < up_to_ours.size()) {
     has_waited_ = true;
@@ -125,7 +124,8 @@ void semaphore_machine::on_turn() {
   give_leases_back();
   stems_.clear();
   has_no_rival_ = false;
-  // Without the internal lock, many contenders of this client may be here at once, so they share a later listing.
+  // If we have skipped the internal lock, many contenders of this client may be creating leases at once. They share one
+  // listing after their creates.
   lists_after_creates_ = has_overtaken_ && sharers() != nullptr;
   for (std::size_t i = 0; i < count_; ++i) {
     const auto& stem = *stems_.insert(semaphore_room::lease_stem(uuid(), node_name(own_->path), permits_)).first;
@@ -229,8 +229,8 @@ std::int32_t semaphore_machine::place_among(const child_list& children) {
   return place;
 }
 
-/// Returns the lowest `permits` setting of this contender and of the older leases, whose names show the setting. We must
-/// respect the lowest one, because each holder relies on its own limit not being exceeded.
+/// Returns the lowest `permits` setting among this contender and the owners of older leases. A lease's name shows its
+/// owner's setting. The lowest setting applies, because each holder relies on its own limit.
 std::int32_t semaphore_machine::lowest_limit(const child_list& children) {
   const auto newest = newest_sequence();
   auto lowest = permits_;
@@ -254,8 +254,8 @@ std::int32_t semaphore_machine::newest_sequence() const {
   return newest;
 }
 
-/// Whether enough permits remain for the waiters that this try-lock has passed. Newer leases do not count, because their
-/// try-locks yield to ours.
+/// Whether enough permits remain for the waiters that this try-lock has overtaken. Leases that are newer than ours do not
+/// count, because the try-locks that created them yield to us.
 bool semaphore_machine::leaves_room_for_overtaken(const child_list& children) const {
   if (overtaken_waiters_.empty()) return true;
   auto leases = children.names;

@@ -13,7 +13,6 @@ inline constexpr std::string_view service_recipe = "service_discovery";
 /// Parses an instance's znode. An error names its path.
 [[nodiscard]] result<discovered_instance> instance_of(const std::string& directory, const member& node);
 
-/// Parses the znodes of a service's instances.
 class instance_reader : public member_reader<discovered_instance> {
  public:
   instance_reader(operations client, std::string directory);

@@ -24,7 +24,7 @@ constexpr std::array<std::pair<service_type, std::string_view>, 4> types = {
      {service_type::fixed, "STATIC"},
      {service_type::dynamic_sequential, "DYNAMIC_SEQUENTIAL"}}};
 
-/// Checks the nesting before parsing, because writing and comparing a deep document would overflow the stack.
+/// Whether the JSON text is nested deeper than `limit`. Serializing or comparing such a document could overflow the stack.
 bool too_deep(std::string_view text, int limit) {
   int depth = 0;
   bool in_string = false;

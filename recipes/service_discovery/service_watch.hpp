@@ -35,7 +35,6 @@ class service_watch {
   mutable zkr::detail::process_local<built_list> built_;
 };
 
-/// The state of a service_provider.
 struct provider_state {
   provider_state(const operations& on, const std::string& directory, service_provider_options given)
       : client(on), watch(on, directory, {}), options(given) {}

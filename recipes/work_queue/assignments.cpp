@@ -9,8 +9,8 @@ namespace {
 constexpr std::size_t sequence_digits = 10;
 constexpr std::size_t most_tasks_in_a_round = 1000;
 
-/// Takes the next task from the head, to assign it to another worker. Returns nothing if the next task has only one attempt
-/// left. A worker that has been failing must be able to leave such a task to others, so it is never assigned.
+/// Takes the next task from the head, to assign it to another worker. Returns nothing if that task has only one attempt
+/// left. A last attempt is never assigned, because the receiving worker may be broken and could not decline the task.
 std::optional<task_ref> next_assignable(head& first, std::int64_t end, const work_queue_options& options) {
   if (first.retries.empty()) return first.next < end ? std::optional(task_ref{first.next++, 0}) : std::nullopt;
   const auto retry = first.retries.front();
@@ -31,9 +31,9 @@ std::string_view take_note(std::string_view& notes) {
 
 }  // namespace
 
-// An entry that accepts assignments contains `wanted` and the sequence number of the worker's znode. Both are left out if
-// that number has a minus sign, after an overflow of the counter. in_waiting_order() would take the sign for the hyphen
-// before the entry's own sequence number.
+// If the worker accepts assignments, the name includes `wanted` and the sequence number of the worker's znode. Both are
+// omitted if that number is negative after an overflow. in_waiting_order() would mistake the minus sign for the separating
+// hyphen.
 std::string entry_name::prefix() const {
   const std::string key(worker_key(worker));
   const auto number = worker.substr(key.size() + 1);

@@ -22,12 +22,12 @@ struct entry_name {
   [[nodiscard]] static std::optional<entry_name> parse(std::string_view name);
 };
 
-/// Whether a child of `taken` is an assignment, which has the even serial of its entry in `idle`. A claim has an odd serial.
-/// Workers of earlier releases do not follow this rule.
+/// Whether a child of `taken` is an assignment (a task set aside for a worker) instead of a claim. The serial number in the
+/// name is even for an assignment, and odd for a claim. Workers of earlier releases do not follow this rule.
 [[nodiscard]] inline bool is_assignment(const claim_name& own) { return own.serial % 2 == 0; }
 
-/// The tasks that are assigned to one entry of the waiting list. An assignment is not an attempt yet, so the number of
-/// attempts in each name includes only the earlier ones.
+/// The tasks that are assigned to one waiting worker. An assignment does not count as an attempt, so the attempt count in
+/// each name covers only earlier attempts.
 struct assignment {
   std::string entry;   ///< The entry's path.
   std::string worker;  ///< The path of its owner's znode.
@@ -37,7 +37,7 @@ struct assignment {
 /// Assigns tasks to the entries of a waiting list, and advances the head past them. It skips the caller's own entry at
 /// `position`, and the first entry, whose worker may be paused.
 /// @param end The ID after the newest task.
-/// @param claims How many claims share the transaction.
+/// @param claims How many tasks the caller claims for itself in the same transaction.
 [[nodiscard]] std::vector<assignment> assign_tasks(const queue_setup& setup,
                                                    const std::vector<std::string>& waiting_list, std::size_t position,
                                                    head& first, std::int64_t end, std::size_t claims);

@@ -13,7 +13,7 @@ namespace zkr::recipes::tasks {
 struct worker_state {
   explicit worker_state(std::int32_t max_attempts) : failures(max_attempts) {}
 
-  std::set<std::string> attended;  ///< The names of the claims that have a machine.
+  std::set<std::string> attended;  ///< The names of the claims that a claim_holder_machine currently holds.
   /// How many claims in `attended` are being given up. The server may already have deleted their znodes.
   std::size_t giving_up = 0;
   failure_record failures;
@@ -55,10 +55,10 @@ struct claim_link {
   [[nodiscard]] bool is_with_application() const { return stage == handover::received && !is_unseen; }
 };
 
-/// Starts the machine that holds a claim for the take() call `call`. When each of the call's claim machines has got its lease
-/// or has ended, the call completes. If it has got no task by then, it is submitted again. The caller must count the claim in
+/// Starts the machine that holds one claim for the take() call `call`. The call completes when each of its claims has got a
+/// lease or has ended. If all claims have ended, the call is submitted again. The caller must first count the claim in
 /// queue_call::granting.
-/// @param open The result of keep_open() from before the claim was sent.
+/// @param open Delays the client's close(). Get it from keep_open() before sending the claim.
 void start_claim(const std::shared_ptr<queue_call>& call, claim_record claim, std::shared_ptr<void> open);
 
 /// Finishes a task. `done` runs on a thread of the library, or inside this call.

@@ -58,7 +58,7 @@ void claim_delivery::resolve_claims() {
   fence_off();
   ask_behind(check_exists{first_claim()}, [this](settled<stat_t> found) {
     if (found) return read_tasks(found->czxid, {found->ctime, written_at_});
-    // Retry the read after any other error. If the claim does exist, no machine would otherwise ever finish or release it.
+    // Retry after any error but no_node. The claim may exist, and would otherwise never be finished or released.
     if (!found.is(errc::no_node)) return (void)after(pause_after_rejection, &claim_delivery::resolve_claims);
     claimed_nothing();
     step_done();

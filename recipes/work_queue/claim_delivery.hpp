@@ -27,12 +27,12 @@ class claim_delivery : public worker_registration {
   [[nodiscard]] std::string first_claim() const { return path_of(claims_.front()); }
   /// Adds the creation of the claims to the transaction that is about to be sent.
   void create_claims(transaction& writes);
-  /// Reads the first `count` claimed tasks without waiting for the claim transaction. The caller stores the transaction's
-  /// result in `written_` and calls count_reply(). After all replies, the claims are delivered, or `on_failed` gets the
-  /// transaction's error.
+  /// Sends the reads for the first `count` claimed tasks, right after the claim transaction. When the transaction's reply
+  /// arrives, the caller must store it in `written_` and call count_reply(). Once all replies have arrived, the tasks are
+  /// delivered. If the transaction has failed, `on_failed` gets its error instead.
   void read_ahead(std::size_t count, std::function<void(const error&)> on_failed);
   void count_reply();
-  /// After a lost reply, delivers the claims if the first one exists.
+  /// Handles a lost reply to the claim transaction. Delivers the tasks if the first claim's znode exists.
   void resolve_claims();
   void claimed_nothing();
 
@@ -52,7 +52,7 @@ class claim_delivery : public worker_registration {
   std::uint64_t serial_ = 0;
   std::vector<claim_record> claims_;
   std::vector<std::optional<std::string>> read_ahead_;  // The data of `claims_` that came with the transaction.
-  queue_calls claimers_;                                // The calls that waited when the claims were sent.
+  queue_calls claimers_;                                // The take() calls that were pending when the claims were sent.
   std::function<void(const error&)> on_failed_;
   std::size_t unread_ = 0;  // The replies that the current step still waits for.
 };

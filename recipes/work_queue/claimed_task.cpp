@@ -33,12 +33,12 @@ struct finish_call {
   bool lost_a_reply = false;
 };
 
-/// Tells a claim's machine that the client has begun to close. It arrives after the messages of all earlier application
+/// Tells a claim's machine that the client has begun to close. This message arrives after those of all earlier application
 /// calls.
 struct client_closes {};
 
-/// Holds one claim until the task is finished or given up. A closing client waits for this machine, because a claim that
-/// outlives its session counts as a failed attempt. It does not wait if the application is still working on the task.
+/// Holds one claim until the task is finished or given up. A claim that outlives its session counts as a failed attempt. A
+/// closing client therefore waits for this machine, unless the application is still working on the task.
 class claim_holder_machine final : public task_machine {
  public:
   claim_holder_machine(std::shared_ptr<queue_service> service, std::shared_ptr<claim_link> link,
@@ -151,14 +151,14 @@ class claim_holder_machine final : public task_machine {
       give_task_up();
     } else {
       go_on("held");
-      // Make the lease renewals check the claim's znode again. `suspend_check` had stopped that for the finish, and a move of
-      // the grant to its own path undoes it.
+      // The finish had stopped the lease renewals from checking the claim's znode (`suspend_check`). A `move_grant` with an
+      // unchanged path turns that check on again.
       act(move_grant{claim_path_, claim_path_});
       if (setup_->is_closed()) on_close();
     }
     auto verdict = is_lost ? call->lost() : as_error_of_writes(why);
-    // An earlier transaction of this finish, whose reply was lost, may still be applied. The condition that has just failed
-    // could be true again by then. Only a failed version check is final.
+    // If an earlier reply was lost, that copy of the transaction may still be applied, because the condition that has just
+    // failed can become true again. The outcome is then unknown. Only a failed version check is final.
     if (call->lost_a_reply && !is_lost && verdict.code() != errc::bad_version) {
       may_finish_late_ = true;
       verdict.set_sent(outcome::unknown);

@@ -7,11 +7,11 @@ namespace zkr::recipes::tasks {
 namespace {
 
 constexpr duration probe_interval = std::chrono::seconds(1);
-// A worker that keeps failing leaves a retry to other workers for this long per consecutive failure, and then takes it
-// itself. The worker with the fewest failures thus takes the retry first.
+// For each consecutive failure, a worker waits this much longer for other workers to take a retry, before taking the retry
+// itself. The worker with the fewest failures thus goes first.
 constexpr duration timeout_per_failure = std::chrono::milliseconds(500);
 constexpr std::int64_t most_counted_failures = 10;
-/// A worker restarts its wait for other workers if the head has had no retry to leave to them for at least this long.
+/// A worker's wait for other workers starts anew if there was no retry to leave to them for at least this long.
 constexpr duration shortest_break = std::chrono::seconds(1);
 constexpr std::size_t most_remembered_tasks = 20'000;
 

@@ -38,8 +38,8 @@ void head_claims::check_waiting_list() {
   });
 }
 
-/// Whether the worker can claim without reading the head. With a backlog and no competitor, the read would only show this
-/// worker's own write. A head that has retries is always read.
+/// Whether the worker can claim tasks without reading the head first. If enough tasks are ready and no other worker
+/// competes, the head still has the data that this worker last wrote. A head that has retries is always read.
 bool head_claims::can_claim_without_look() const {
   return known_ && !has_competitor_ && is_still_on(read_on_) && known_->first.retries.empty() &&
          known_->first.next + static_cast<std::int64_t>(std::max<std::size_t>(wanted(), 1)) <= known_->end;
@@ -156,8 +156,8 @@ void head_claims::on_nothing_ready(bool defers) {
 
 // ---- claiming ----
 
-/// Sends the transaction that creates the claims. It also deletes this worker's entry in the waiting list `idle`. It thus
-/// fails if another worker has meanwhile assigned tasks to that entry, which deletes the entry too.
+/// Sends the transaction that creates the claims and deletes this worker's entry in the waiting list `idle`. The transaction
+/// fails if another worker has meanwhile assigned tasks to this worker, because an assignment deletes the entry too.
 void head_claims::claim(queue_ends advanced) {
   go_on("claiming");
   saw_nothing_ = false;
@@ -179,7 +179,8 @@ void head_claims::claim(queue_ends advanced) {
     written_at_ = now();
     count_reply();
   };
-  // After a lost reply, raise the head's version. Otherwise the servers could apply the claim later, and no machine would hold it.
+  // After a lost reply, raise the head's version. The transaction could otherwise be applied later, and create claims that
+  // this worker does not know about.
   send_write(commit{std::move(writes)},
              late_copy::raise_version(at().taken, version, transaction().check(worker_path())), on_written, [this] {
                known_.reset();

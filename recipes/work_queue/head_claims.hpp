@@ -17,7 +17,6 @@ class head_claims : public claim_delivery {
   /// If the waiting list has at least this many workers, a worker joins it instead of racing for tasks.
   static constexpr std::size_t crowd = 6;
 
-  /// The head and the tail.
   struct queue_ends {
     head first;
     std::int32_t version = 0;  ///< The head's version.
@@ -46,8 +45,8 @@ class head_claims : public claim_delivery {
   std::size_t taken_count_ = 0;  ///< The number of children of `taken`, as last seen.
   bool saw_nothing_ = false;     ///< No task was ready, and no watch has fired since.
   bool is_crowded_ = false;
-  /// This worker has learned that it is first from a write to its predecessor's entry, and has not listed the waiting list
-  /// since.
+  /// The previous worker has signalled, by writing its own entry, that this worker is now first in the waiting list. This
+  /// worker has not listed the waiting list since.
   bool was_promoted_ = false;
 
  private:
@@ -70,11 +69,11 @@ class head_claims : public claim_delivery {
   std::optional<queue_ends> known_;
   std::array<bool, 2> watches_ = {};  // Whether the head and the tail have a watch.
   int conflicts_ = 0;
-  // A sweep is running for calls that do not wait.
+  // Whether the sweeper's steps are running on behalf of a try_take().
   const std::shared_ptr<bool> is_sweeping_ = std::make_shared<bool>(false);
   bool has_competitor_ = false;  // Another client has written the head after this worker's latest claim.
   bool serves_alone_ = false;    // This worker assigns no tasks until it leaves the waiting list.
-  bool defers_retries_ = false;  // A timer runs until the next read of the head.
+  bool defers_retries_ = false;  // This worker is leaving retries to others, and a timer will read the head again.
   bool has_warned_of_counter_ = false;
 };
 

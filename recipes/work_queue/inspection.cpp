@@ -121,7 +121,8 @@ class dead_letters_machine final : public reading_machine<std::vector<dead_lette
   std::size_t unread_ = 0;
 };
 
-/// Removes the dead letter `id`. The same transaction removes the dead letters in `followers`, up to the first rejected one.
+/// Removes the dead letter `id`, and in the same transaction the further dead letters in `followers`. If the server rejects
+/// one of the further removals, only those before it are sent again.
 class dead_letter_removal final : public task_machine {
  public:
   dead_letter_removal(std::shared_ptr<const queue_setup> setup, std::int64_t id, dead_letter_fate fate,
@@ -132,9 +133,8 @@ class dead_letter_removal final : public task_machine {
   [[nodiscard]] std::size_t count() const { return 1 + followers_.size(); }
 
  private:
-  /// Checks the dead letter before each attempt to remove it. After a lost reply, our retry may have been applied and the
-  /// task may have failed again, which creates a dead letter of the same name. Its different czxid keeps us from removing it
-  /// too.
+  /// Reads the dead letter's czxid before each attempt to remove it. After a lost reply, the task may already have been
+  /// requeued and have failed again. The new dead letter then has the same name but another czxid, and must not be removed.
   void begin() override {
     if (delayed_) return end_delay(*delayed_);
     enter("reading");
@@ -195,7 +195,7 @@ class dead_letter_removal final : public task_machine {
     });
   }
 
-  /// Puts the task directly into the head, because a quota has no room for another znode.
+  /// Adds the task to the retries in the head znode. This is the fallback if a quota forbids creating a znode in `later`.
   void move_to_head() {
     ask(read_node{at().taken}, [this, read_on = connection()](settled<node> found) {
       if (!found) return fail(found.error());
@@ -241,9 +241,9 @@ class dead_letter_removal final : public task_machine {
   void conclude_gone() {
     auto why = own_error(errc::no_node, "task " + std::to_string(id_) + " is not a dead letter of this queue");
     if (!in_doubt_) return fail(std::move(why));
-    // The dead letter is gone after a lost reply, but another client may have removed it with the opposite action. Check the
-    // task's znode, which a retry keeps and a discard deletes. If it is gone after our retry, the outcome is unknown, because
-    // a worker may already have finished the task.
+    // The dead letter is gone after a lost reply. Another client may have discarded it while we retried it, or the reverse.
+    // The task's znode shows which happened: a retry keeps that znode, and a discard deletes it. If we retried and the znode
+    // is gone, the outcome is unknown, because a worker may already have finished the task.
     ask(check_exists{at().task(id_)}, [this, why](settled<stat_t> task) {
       if (!task && !task.is(errc::no_node)) return fail(interruption(task.error().code()));
       const bool retries = fate_ == dead_letter_fate::retry;

@@ -14,8 +14,8 @@ void start_dead_letters(const std::shared_ptr<const queue_setup>& setup, std::si
 enum class dead_letter_fate : std::uint8_t { retry, discard };
 void start_removal(const std::shared_ptr<const queue_setup>& setup, std::int64_t id, dead_letter_fate fate,
                    handler<void> done, call_options wait);
-/// Like start_removal() for the first of `ids`, which must not be empty. The same transaction also removes as many of the next
-/// ones as it can, without gaps. `done` receives the number of all that were removed.
+/// Removes the first N dead letters of `ids` in one transaction, where N is at least 1 and as large as possible. `done`
+/// receives N. `ids` must not be empty.
 void start_removals(const std::shared_ptr<const queue_setup>& setup, std::span<const std::int64_t> ids,
                     dead_letter_fate fate, handler<std::size_t> done, call_options wait);
 /// The blocking form of start_removals(), for `zkr queue`. It also checks the options.

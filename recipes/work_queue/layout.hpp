@@ -81,7 +81,7 @@ struct delay_name {
   [[nodiscard]] static std::optional<delay_name> parse(std::string_view text);
 };
 
-/// The key with which the name of a child of `workers` or `idle` begins.
+/// Returns the worker's random key, with which the name of a child of `workers` or `idle` begins.
 [[nodiscard]] inline std::string_view worker_key(std::string_view name) { return name.substr(0, name.find('-')); }
 /// Sorts the children of `workers`, `idle` or `offers`. Any order is safe, so an exhausted sequence counter does no harm.
 [[nodiscard]] std::vector<std::string> in_waiting_order(std::vector<std::string> names);
@@ -114,9 +114,9 @@ struct failure {
 [[nodiscard]] inline bool needs_last_attempt(const task_ref& retry, const work_queue_options& options) {
   return retry.attempts != 0 && retry.attempts + 1 >= options.max_attempts;
 }
-/// Returns true if the task becomes a dead letter. `task` includes the attempt that has ended.
+/// Returns true if the task becomes a dead letter. `task.attempts` includes the attempt that has ended.
 [[nodiscard]] bool is_final(const task_ref& task, const failure& why, const work_queue_options& options);
-/// Returns the creation of the znode in `later` or `dead` that takes the place of a claim.
+/// Returns the operation that creates the znode in `later` or `dead` that replaces a failed claim.
 [[nodiscard]] transaction::create_op create_after_failure(const layout& at, const work_queue_options& options,
                                                           task_ref task, const failure& why, std::int64_t now_ms);
 /// Adds the writes that replace a claim by a delayed task or a dead letter. The first one deletes the claim.

@@ -14,7 +14,7 @@ namespace zkr::recipes::tasks {
 /// The name of a child of `offers`, without its sequence number.
 struct offer_name {
   std::string marker;        ///< The name of the owner's znode in `producers`.
-  std::int32_t version = 0;  ///< The version that the marker has while the offer exists.
+  std::int32_t version = 0;  ///< The version of the znode `marker` while the offer exists.
   std::size_t tasks = 0;
   std::size_t bytes = 0;   ///< The total size of the tasks' data.
   std::uint32_t kind = 0;  ///< See offer_kind().
@@ -31,20 +31,20 @@ struct offer_name {
 [[nodiscard]] std::uint32_t offer_kind(std::uint64_t acl, std::size_t capacity, std::int32_t acl_version);
 /// Returns the data of the offer for these calls.
 [[nodiscard]] std::string offer_data(const queue_calls& calls);
-/// Returns a transaction that always fails. It gets as far as its last operation only if the client may put tasks
-/// and use the waiting list.
+/// Returns a transaction that tests permissions and always fails. It fails at its last operation if the client may put tasks
+/// and use the waiting list, and earlier otherwise.
 [[nodiscard]] transaction permission_probe(const queue_setup& setup);
 
-/// An *offer*: a batch of tasks that its producer has left in the waiting list, and that this producer is about to store.
+/// An *offer* is a batch of tasks that a producer has left in the waiting list, for the first producer in the list to store.
 struct offer {
   std::string path;
   offer_name name;
   std::optional<std::string> data = {};  ///< Unset if the znode is gone, and empty if it cannot be read.
 };
 
-/// Returns the offers that the producer at `position` in the waiting list stores in one transaction. They begin with the
-/// offer just ahead of its own, whose producer may be paused. Older offers are left out, because they are the most likely to
-/// be withdrawn meanwhile, which would fail the transaction.
+/// Returns the offers that the producer at `position` in the waiting list stores in one transaction. The selection starts at
+/// the preceding offer, because that offer's producer may be paused. Older offers are skipped. They are the most likely to
+/// be withdrawn meanwhile, and a withdrawal would make the transaction fail.
 [[nodiscard]] std::vector<offer> choose_offers(const queue_setup& setup, const std::vector<std::string>& waiting_list,
                                                std::size_t position, std::uint32_t kind);
 

@@ -175,7 +175,7 @@ class producer_machine final : public waiting_list_machine {
         return kind_ == kind_at(end) ? post(end) : prepare_waiting_list(end);
       }
     }
-    // Free the marker's share of the quota for a worker's znode, and read the quota again in case it was raised.
+    // Delete our marker znode, so that the quota has room for a worker's znode. Read the quota again in case it was raised.
     if (is_over_quota) {
       drop_marker();
       quota_expires_ = time_point::min();
@@ -257,8 +257,8 @@ class producer_machine final : public waiting_list_machine {
     });
   }
 
-  /// Whether to leave the batch in the waiting list for another producer to store (an offer), instead of appending it
-  /// directly. Not under a hard quota, because the offer's znode would use up room that is kept for the workers.
+  /// Whether to leave the batch in the waiting list (as an offer) for another producer to store. A producer never does that
+  /// under a hard quota, because the offer's znode would use up room that is kept for the workers.
   [[nodiscard]] bool wants_waiting_list() const {
     const auto& next = *waiting_.front();
     return is_crowded_ && !must_append_ && !quota_.is_hard() && now() >= waiting_list_opens_ &&
@@ -291,7 +291,7 @@ class producer_machine final : public waiting_list_machine {
   }
 
   /// Computes the digest of the ACL that this producer gives its tasks. The scheme `auth` stands for different users in each
-  /// client, so the ACL as the server has expanded it is then read from our marker znode.
+  /// client. If the ACL has that scheme, read the expanded ACL from our marker znode instead.
   void read_own_acl() {
     const auto acl = zkr::detail::acl_or_default(setup_->client, options().acl);
     if (std::none_of(acl.begin(), acl.end(), [](const acl_entry& one) { return one.scheme == "auth"; })) {
@@ -449,7 +449,7 @@ class producer_machine final : public waiting_list_machine {
   bool must_append_ = false;
   // After the servers have rejected this producer's use of the waiting list, it posts no offer before this time.
   time_point waiting_list_opens_ = time_point::min();
-  std::optional<std::uint32_t> kind_;  // Set once this producer has shown its permissions.
+  std::optional<std::uint32_t> kind_;  // The offer_kind(). It is set once permission_probe() has passed.
   // The acl_digest() of this producer's znodes, or 0 until it is known. The client's executor may set it.
   const std::shared_ptr<std::atomic<std::uint64_t>> acl_digest_ = std::make_shared<std::atomic<std::uint64_t>>(0);
 };

@@ -11,7 +11,7 @@
 namespace zkr::recipes::tasks {
 namespace {
 
-/// Sends one transaction in one session, and leaves a lost reply to its caller.
+/// Sends one transaction that finishes several tasks. The machine fails if the reply is lost or the session has changed.
 class shared_finish_machine final : public task_machine {
  public:
   shared_finish_machine(std::shared_ptr<const queue_setup> setup, std::int64_t session, transaction writes)
@@ -22,7 +22,7 @@ class shared_finish_machine final : public task_machine {
     if (session_id() != session_) return on_session_over();
     enter("writing");
     may_have_written();
-    // After a lost reply, the machine of each claim that still exists sends a transaction of its own.
+    // After a lost reply, each claim's own machine checks whether its claim still exists, and if so finishes the task alone.
     send_write(
         commit{std::move(writes_)},
         late_copy::accepted("It fails once any of its claims is gone, and each holder deletes its own."),

@@ -12,7 +12,7 @@
 
 namespace zkr::recipes::tasks {
 
-/// What became of a shared transaction. Each of its claims' machines receives this as a message.
+/// The outcome of a transaction that finishes several tasks. It is sent as a message to the machine of each task's claim.
 enum class shared_outcome : std::uint8_t { applied, not_applied, unknown };
 
 /// Finishes tasks for which the caller has no further writes. Tasks that arrive while a transaction is in flight share the
@@ -51,8 +51,8 @@ struct queue_call {
   // To take:
   std::size_t most = 0;
   bool waits = true;
-  bool has_swept = false;    ///< A sweep has begun since the call was made. Only a call that does not wait needs one.
-  std::size_t granting = 0;  ///< Claims that exist, but still wait for their lease.
+  bool has_swept = false;       ///< For try_take(): the sweeper's steps have been started since this call was made.
+  std::size_t granting = 0;     ///< Claims that exist, but still wait for their lease.
   std::size_t claims_sent = 0;  ///< The transactions that may have claimed a task for this call.
   struct granted_task {
     claimed_task task;
@@ -93,7 +93,7 @@ class serving_machine : public task_machine {
   void step_done();
   /// Ends the current step, and fails all calls.
   void fail_calls(const error& why);
-  /// Creates the directories after `missing` was not found. If that was tried before, the queue is damaged.
+  /// Creates the queue's directories after the znode `missing` was not found. A second attempt reports a damaged queue.
   void repair(const std::string& missing);
   /// Returns the calls of `batch_` to the front of `waiting_`.
   void unbatch();

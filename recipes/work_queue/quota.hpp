@@ -11,7 +11,7 @@ namespace zkr::recipes::tasks {
 /// The ZooKeeper quota that applies to a queue, read from /zookeeper/quota. PROTOCOL.md explains how much is kept for workers.
 class quota {
  public:
-  /// Returns the paths that can have the quota of the znode `path`, the nearest last. All paths include the chroot.
+  /// Returns the paths on which a quota for the znode `path` can be set, the deepest last. All paths include the chroot.
   [[nodiscard]] static std::vector<std::string> candidates(const std::string& path);
   [[nodiscard]] static std::string limits_znode(const std::string& path);
 
@@ -26,7 +26,8 @@ class quota {
   /// @param of_workers How many of the znodes belong to workers, which delete them if they need room.
   void set_usage(std::string_view usage, std::int64_t of_workers);
 
-  /// Returns true if workers can still empty a queue of `stored` tasks after `added` more, with `bytes` of data together.
+  /// Whether `added` tasks with `bytes` of data in total may join the `stored` tasks. Enough of the quota must remain for
+  /// the workers to empty the queue.
   [[nodiscard]] bool has_room(std::size_t stored, std::size_t added, std::size_t bytes) const;
   /// Returns the usage and the limits, for a message.
   [[nodiscard]] std::string text() const;

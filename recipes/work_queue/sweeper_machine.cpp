@@ -116,8 +116,8 @@ class sweeper_machine final : public task_machine {
 
   // ---- the claims of dead workers ----
 
-  /// Finds the claims of dead workers. The watch is set first, so that no death goes unnoticed. The claims are listed before
-  /// the workers, so a claim's worker that is missing from the listing is dead, not new.
+  /// Finds the claims of dead workers. The watch on `workers` is set first, so that no death goes unnoticed. The claims are
+  /// listed before the workers. If a claim's worker is missing from the list of workers, it is therefore dead, not new.
   void find_orphans() {
     workers_changed_ = false;
     if (!std::exchange(watches_workers_, true)) {
@@ -224,8 +224,7 @@ class sweeper_machine final : public task_machine {
     date_tasks();
   }
 
-  /// Whether a delayed task's due time is further ahead than this worker's own retry delay explains, which hints at a wrong
-  /// clock.
+  /// Whether a delayed task is due later than this worker's own retry delay would make it. That suggests a wrong clock.
   [[nodiscard]] bool seems_late(const delay_name& task) const {
     return task.due_ms - leader_ms() >
            delay_after(task.task.attempts, options()) / std::chrono::milliseconds(1) + slack_ms;
@@ -265,8 +264,8 @@ class sweeper_machine final : public task_machine {
     if (ahead_ms >= reported_ms && !std::exchange(has_named_clock_, true)) name_wrong_clock(task, ahead_ms);
   }
 
-  /// Reports that the ZooKeeper leader's clock has gone back since the task was delayed. A comparison with this host's clock
-  /// decides whether the message calls the leader's clock behind now, or ahead at that time.
+  /// Reports that the ZooKeeper leader's clock has gone back since the task was delayed. Either that clock was ahead then,
+  /// or it is behind now. This host's clock decides which of the two the message says.
   void name_wrong_clock(const delay_name& task, std::int64_t ahead_ms) {
     const auto host_ahead_ms = wall_clock_now(setup_->client).time_since_epoch().count() - leader_ms();
     const auto seconds = [](std::int64_t ms) { return std::to_string((ms + 500) / 1000) + " s"; };
@@ -294,7 +293,7 @@ class sweeper_machine final : public task_machine {
     step_done();
   }
 
-  /// Moves due tasks into the head. `watch` is set if the head was full a moment ago.
+  /// Moves due tasks into the head's list of retries. With `watch`, it also watches the head to wait for room in that list.
   void promote(bool watch) {
     const auto on_head = [this, watch, read_on = connection()](settled<node> found) {
       if (!is_still_on(read_on)) return step_done();

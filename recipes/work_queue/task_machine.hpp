@@ -17,7 +17,7 @@ namespace zkr::recipes::tasks {
   return wait;
 }
 
-/// Tasks share a transaction up to this size, which is half of the lowest max_request_bytes.
+/// The size limit of a transaction for several tasks. It is half of the lowest allowed `max_request_bytes`.
 inline constexpr std::size_t most_shared_bytes = std::size_t{128} * 1024;
 
 /// Returns how many tasks may share a transaction if each adds this many bytes to it.
@@ -39,7 +39,6 @@ struct queue_setup {
   [[nodiscard]] bool is_closed() const { return client.session().state == session_state::closed; }
 };
 
-/// The base class of the queue's machines.
 class task_machine : public settled_machine {
  protected:
   /// The delay before retrying a write that the server has rejected.
@@ -56,9 +55,9 @@ class task_machine : public settled_machine {
     claim_name name;
     failure why;
     std::int64_t now_ms = 0;  ///< By the ZooKeeper leader's clock.
-    std::string guard;        ///< The znode of the worker that stores the failure.
+    std::string guard;  ///< The znode of the worker that stores the failure. The transaction checks that it exists.
   };
-  /// Receives the error if a failure was not stored as it should be, and whether the claim is gone.
+  /// Receives the result of store_failure(): an error, if any, and whether the claim's znode is gone.
   using on_failure_stored = std::function<void(const std::optional<error>&, bool)>;
   /// Replaces a claim by a delayed task or a dead letter. If a quota forbids that, the task returns to the head.
   void store_failure(const failed_claim& one, const on_failure_stored& then, bool with_data = true);

@@ -22,16 +22,15 @@ class waiting_list_machine : public serving_machine {
     gone    ///< The entry has been deleted, or was never created. It may have been served.
   };
 
-  /// The arguments of join_waiting_list().
   struct new_entry {
     std::string prefix;  ///< The path without its sequence number. It ends with a hyphen, and is never reused.
     std::string data;
-    transaction guard;  ///< Expects `version` of `own_znode`.
+    transaction guard;  ///< A transaction that succeeds only if `own_znode` has `version`.
     std::string own_znode;
     std::int32_t version = 0;
   };
 
-  /// A step that ends when the waiting list has been read, or that calls `on_rejected`.
+  /// Creates this machine's entry, and then lists the waiting list. Calls `on_rejected` if the server rejects the create.
   void join_waiting_list(new_entry entry, const std::function<void(const error&)>& on_rejected);
   /// Reads the waiting list again. `waiting_list_` is empty until the reply arrives.
   void read_waiting_list();
@@ -44,7 +43,7 @@ class waiting_list_machine : public serving_machine {
   void confirm_deletion(const std::string& entry);
 
   static constexpr duration min_stall_timeout = std::chrono::milliseconds(500);
-  /// Returns how long the machine waits for a new predecessor before it calls on_stall_timeout().
+  /// Returns how long the preceding entry may stay the same before the machine calls on_stall_timeout().
   [[nodiscard]] virtual duration stall_timeout() const;
   /// Restarts the timer for on_stall_timeout().
   void restart_stall_timer(duration time);

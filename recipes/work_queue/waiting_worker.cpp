@@ -35,7 +35,7 @@ duration waiting_worker::stall_timeout() const {
   return min_stall_timeout + std::chrono::milliseconds(random_number(setup_->client) % (1000 * position_ + 1));
 }
 
-/// Reads the head and the tail, to see whether ready tasks are left lying. Only the first worker in the waiting list watches
+/// Reads the head and the tail, to see whether ready tasks stay unclaimed. Only the first worker in the waiting list watches
 /// these znodes, and that worker may be paused or dead.
 void waiting_worker::on_stall_timeout() {
   const auto first = std::make_shared<std::optional<head>>();
@@ -49,8 +49,8 @@ void waiting_worker::on_stall_timeout() {
   });
 }
 
-/// Lets this worker serve the waiting list if the list has stalled, which means that a task that was ready at the previous
-/// read is still ready. The same happens if the head or the tail could not be read, and look() then finds the error.
+/// Lets this worker act in place of the first waiter if a task has stayed ready since the previous read. The worker also
+/// does so if the head or the tail could not be read, so that look() finds the error.
 void waiting_worker::on_probed(const std::optional<queue_ends>& ends) {
   const auto was_ready = [this](const task_ref& retry) { return std::ranges::count(seen_.first.retries, retry) != 0; };
   if (!ends || ends->first.next < std::min(seen_.end, ends->end) ||

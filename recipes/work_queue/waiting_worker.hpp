@@ -12,9 +12,9 @@ class waiting_worker : public head_claims {
   using head_claims::head_claims;
 
   void join_idle();
-  /// Waits for the first waiter again, after this worker has found no task to serve.
+  /// Returns to waiting, after this worker has acted in place of a stalled first waiter and has found no task.
   void resume_waiting();
-  /// Starts a step that looks for the assignments of an entry that is gone.
+  /// Looks for tasks that another worker has assigned to this worker. Call it when this worker's waiting-list entry is gone.
   void collect();
 
  private:

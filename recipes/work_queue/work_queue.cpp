@@ -59,8 +59,8 @@ void begin_call(const service_ptr& service, const std::shared_ptr<queue_call>& c
     if (verdict) return done(verdict);
     auto why = verdict.error();
     if (why.path().empty()) why = error(why.code(), recipe, call->service->setup()->options.path, why.detail());
-    // A take that has sent a claim has an unknown outcome. Its tasks are put back, but if the session ends before that, each
-    // of them uses up an attempt.
+    // The outcome of a take is unknown once it has sent a claim. The claimed tasks are put back. If the session ends first,
+    // each of these tasks loses one attempt.
     const bool may_have_written = call->takes() ? call->claims_sent != 0 : call->in_flight;
     if (verdict.error().outcome() == outcome::unknown || may_have_written) why.set_sent(outcome::unknown);
     call->abandoned = true;
@@ -121,7 +121,7 @@ void begin_take(const service_ptr& service, std::size_t most, take_mode mode, an
   begin_call(service, call, std::move(answer), call->waits ? std::move(wait) : with_default_timeout(std::move(wait)));
 }
 
-/// Adapts a handler of one task. `One` is claimed_task, or an optional one.
+/// Converts a handler of one task into a handler of a task list. `One` is claimed_task, or an optional claimed_task.
 template <typename One>
 handler<task_list> first_task(handler<One> done) {
   if (!done) return {};
@@ -158,7 +158,7 @@ void begin_removal(const service_ptr& service, std::int64_t id, dead_letter_fate
   start_removal(service->setup(), id, fate, std::move(done), std::move(wait));
 }
 
-/// Ends an attempt of run() whose work is not done.
+/// Fails a task, or puts it back, after the work function of run() has failed or stopped early.
 result<void> end_attempt(claimed_task& task, work_outcome how, const work_end& end, const loop_limit& loop) {
   const bool stopped = how == work_outcome::stopped;
   if (stopped && loop.ended()) return task.fail({}, after_failure::put_back, loop.for_results());

@@ -45,7 +45,8 @@ void worker_registration::register_worker() {
               });
 }
 
-/// Watches the worker's own znode. The sweeper needs that znode, so the worker must notice a deletion even while it claims nothing.
+/// Watches the worker's own znode. This worker's sweeper cannot run without that znode, so a deletion must be noticed even
+/// while the worker is idle.
 void worker_registration::watch_worker(const std::string& own) {
   if (own != worker_path_) return;
   const auto on_read = [this, own](settled<node> found) {
@@ -72,8 +73,8 @@ void worker_registration::forget_worker() {
   leave_waiting_list();
 }
 
-/// At a quota, workers that cannot claim a task take turns deleting their own znodes, which makes room for other
-/// workers' claims.
+/// Handles a rejected create. If the quota is full, the worker pauses and sometimes deletes its own znode, to make room for
+/// other workers' claims.
 void worker_registration::on_rejected(const error& why) {
   // The worker reports the quota after `reported_rejections` in a row. Calls that do not wait fail after
   // `most_rejections`.
@@ -146,8 +147,8 @@ std::vector<claim_name> worker_registration::own_names(settled<child_list> taken
   return own;
 }
 
-/// Neither case may cost an attempt. A claim's name already counts the current attempt, so `put_back` subtracts it. An
-/// assignment's name does not count it, so `retry` keeps the number.
+/// Returns an unused claim or assignment to the queue without counting an attempt. A claim's name already includes the
+/// current attempt, so `put_back` subtracts one. An assignment's name does not, so `retry` keeps the count.
 void worker_registration::give_up(const claim_name& unused) {
   end_attempt(
       {unused, {is_assignment(unused) ? after_failure::retry : after_failure::put_back, {}, false}, 0, worker_path_});

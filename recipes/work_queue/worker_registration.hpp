@@ -20,13 +20,13 @@ class worker_registration : public waiting_list_machine {
   using waiting_list_machine::waiting_list_machine;
 
   void begin_step(std::string_view state);
-  /// Starts a step that registers the worker if it has calls but no znode, or a step that deletes its unused entries,
-  /// assignments and claims. Returns false if neither is needed.
+  /// Starts one of two steps if needed, and otherwise returns false. After suspect_strays(), the step deletes the worker's
+  /// unused znodes. If a take() is pending and the worker has no znode in `workers`, the step creates that znode.
   [[nodiscard]] bool prepare();
   void repair_queue(const std::string& missing);
   /// Ends a step whose create was rejected.
   void on_rejected(const error& why);
-  /// Ends a step whose check of the worker's znode has failed.
+  /// Reads the version of the worker's znode again after a failed version check, and ends the current step.
   void read_own_version();
   void note_room() { rejections_ = 0; }
 
@@ -37,7 +37,7 @@ class worker_registration : public waiting_list_machine {
   [[nodiscard]] std::vector<claim_name> own_names(settled<child_list> taken) const;
   /// Returns a task to the queue, and counts no attempt.
   void give_up(const claim_name& unused);
-  /// Gives up a claim that has no machine.
+  /// Records the failure of a claim that no claim_holder_machine holds, and retries if the write is rejected.
   void end_attempt(const failed_claim& one);
 
   /// Does the sweeper's work once. `done` runs on the client's inner strand.
@@ -71,7 +71,7 @@ class worker_registration : public waiting_list_machine {
   std::string key_;
   std::string worker_path_;
   std::int32_t worker_version_ = 0;
-  std::stop_source helpers_;  // Stops the sweepers and the recall, which need the worker's znode.
+  std::stop_source helpers_;  // Stops the sweeper and recall machines, which need the worker's znode.
   const std::shared_ptr<sweeper_memory> memory_ = std::make_shared<sweeper_memory>();
   std::shared_ptr<open_assignments> followed_;
   std::set<std::string> withdrawing_;  // The entries whose deletion is in flight.

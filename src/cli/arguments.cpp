@@ -15,7 +15,7 @@
 namespace zkr::cli {
 namespace {
 
-/// Returns the option of this command, or of one that encloses it, or null.
+/// Finds the option `name` in this command or in a parent command. Returns null if there is none.
 const CLI::Option* find_option(const CLI::App& command, const std::string& name) {
   for (const CLI::App* scope = &command; scope != nullptr; scope = scope->get_parent()) {
     if (const auto* option = scope->get_option_no_throw(name)) return option;
@@ -147,8 +147,8 @@ std::optional<unknown_word> find_unknown_word(const CLI::App& app, const std::ve
 }
 
 void accept_trailing_slashes(CLI::App& app) {
-  // `find` and `grep` do not accept a trailing slash. With an unset variable, /app/$NAME would make them search all of /app,
-  // and scripts pass the paths that they print on to commands that write.
+  // `find` and `grep` are not in this list. If $NAME is unset, /app/$NAME would make them search all of /app, and a script
+  // could then pass every result to a command that writes.
   constexpr std::array readers{"acl get",     "check",    "config get", "config history", "config watch",
                                "data export", "data log", "doctor",     "export",         "get",
                                "history",     "ls",       "overview",   "queue status",   "stat",
@@ -188,8 +188,8 @@ std::vector<std::string> take_wrapped_command(const CLI::App& app, std::vector<s
   if (wrapped_command_of(*chosen) == wrapped_command::none) return {};
   const auto at = [&arguments](std::size_t i) { return arguments.begin() + static_cast<std::ptrdiff_t>(i); };
   const auto dashes = std::find(at(index), arguments.end(), "--");
-  // For `lock`, COMMAND may follow PATH without `--`, and may itself end with `--`. But if words follow a `--`, those words
-  // are COMMAND. An extra word between PATH and that `--` is then a usage error, because it may be half of an unquoted value.
+  // For `lock`, COMMAND may follow PATH without `--`, and may end with `--`. If words follow a `--`, they are COMMAND. An
+  // extra word between PATH and that `--` is a usage error, because it may be half of an unquoted value.
   const bool follows_path = name == "lock" && arguments.end() - dashes <= 1;
   const std::size_t path = skip_options(*chosen, arguments, index + 1);
   const auto end = follows_path ? std::min(dashes, at(skip_options(*chosen, arguments, path + 1))) : dashes;

@@ -47,7 +47,7 @@ void reject_empty_values(CLI::App& app);
 
 struct unknown_word {
   const CLI::App* command = nullptr;  ///< The command that has no such subcommand or option.
-  std::string word;                   ///< Without the value of an option, which may be a password.
+  std::string word;                   ///< The argument, without any `=VALUE`, because the value may be a password.
   std::size_t index = 0;
   bool is_option = false;
 };
@@ -57,9 +57,9 @@ struct unknown_word {
 [[nodiscard]] std::optional<unknown_word> find_unknown_word(const CLI::App& app,
                                                             const std::vector<std::string>& arguments);
 
-/// Lets the commands that only read accept /app/ for /app. The other commands reject the trailing slash, because /app/$NAME
-/// also becomes /app/ if the variable is not set. The exports reject it too, and so do the other commands that read a whole
-/// subtree, unless their output goes to a terminal.
+/// Lets the read-only commands accept /app/ for /app. Other commands reject the trailing slash, because /app/$NAME becomes
+/// /app/ if $NAME is unset. The exports reject it too. Other commands that read a whole subtree accept it only if they print
+/// to a terminal.
 void accept_trailing_slashes(CLI::App& app);
 
 /// Stops the parser from splitting `[a,b]`, and from taking `++` as the end of a command.

@@ -75,9 +75,8 @@ std::optional<contender_status> find_holder(const lock_status& found, const brea
   return std::nullopt;
 }
 
-/// Returns the name of the newest permit znode in `holder`'s session, if that znode is newer than `holder`. Both may belong
-/// to one acquisition of several permits, whose lease renewals check only the newest znode and so notice `zkr break` only
-/// there.
+/// Returns the name of the newest permit znode in `holder`'s session, if that znode is newer than `holder`. The two znodes
+/// may have been acquired together. Their owner then checks only the newest znode, and would not notice a break of `holder`.
 std::optional<std::string> newer_permit(const lock_status& found, const contender_status& holder) {
   std::optional<std::string> newest;
   for (const auto& one : found.contenders) {
@@ -90,8 +89,8 @@ std::optional<std::string> newer_permit(const lock_status& found, const contende
   return newest;
 }
 
-/// Replaces the holder's ephemeral znode with our own, and keeps it until `lease` has passed, so that no other client takes
-/// over while the holder may still be working. This is for a holder whose lease renewals `zkr break` cannot make fail.
+/// Replaces the holder's ephemeral znode with our own, and keeps our znode until `lease` has passed. No other client can
+/// thus take over while the holder may still be working. This is the fallback for a holder that cannot be asked to release.
 int occupy(client& with, const contender_status& holder, duration lease, signal_source& signals) {
   const auto path = printable(holder.path);
   if (with.session().timeout < lease) {
@@ -178,9 +177,8 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
           "name the epoch znode with --epoch-path, or stop the owner's process",
           path, printable(request.epoch_path));
     }
-    // The leader wrote the epoch znode in the transaction that created its own znode, so the epoch's mzxid should equal
-    // `elected`. At the default path a later mzxid is accepted too, because an earlier `zkr break` may have written the epoch
-    // znode.
+    // The leader wrote the epoch znode in the transaction that created the leader's znode, so the two zxids should be equal.
+    // An earlier `zkr break` may have written the epoch znode since, so a later mzxid is accepted at the default epoch path.
     const auto elected = holder->node.stat.czxid;
     if (epoch->mzxid < elected ||
         (epoch->mzxid != elected && request.epoch_path != recipes::default_epoch_path(given.path))) {

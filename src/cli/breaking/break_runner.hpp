@@ -11,7 +11,7 @@
 // What `zkr break` and `zkr rm -r` share to run the procedure of kit/lock_break.hpp.
 namespace zkr::cli {
 
-/// The session timeout to request in order to learn a server's maximum, to which the server lowers it.
+/// A server lowers this requested session timeout to its own maximum, which reveals that maximum.
 inline constexpr duration longest_session_request = std::chrono::hours(24);
 
 /// Finds out the longest session timeout that any of the servers allows, with a session on each.
@@ -32,8 +32,8 @@ class session_limit {
 /// Returns a thread that requests `stop` when a signal arrives.
 [[nodiscard]] std::jthread stop_on_signal(signal_source& signals, std::stop_source& stop);
 
-/// Runs the breaks at the same time, and returns their results in order. It fills in `longest_session` and `stop`. After a
-/// signal, it requests `stop`, and the remaining breaks fail with `cancelled`.
+/// Runs the breaks concurrently, and returns their results in order. Sets `longest_session` and `stop` in each request. A
+/// signal triggers `stop`, and the remaining breaks then fail with `cancelled`.
 [[nodiscard]] std::vector<result<detail::break_result>> run_breaks(const connection_settings& settings,
                                                                    const client& with,
                                                                    std::vector<detail::break_request> requests,

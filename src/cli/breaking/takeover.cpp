@@ -28,8 +28,8 @@ using recipes::partitions::group_paths;
 /// The data of the znodes with which the command holds a lock.
 constexpr const char* remover_id = "zkr rm";
 /// Blockers are contender znodes that this client adds to a queue, so that later contenders never get the lock. One blocker
-/// is not enough. A waiter whose predecessor was first in the queue takes the lock as soon as that predecessor is deleted,
-/// without listing the queue. A waiter behind two blockers lists the queue again, and notices that the tree is being deleted.
+/// is not enough. If a waiter has seen its predecessor first in the queue, it takes the lock as soon as that predecessor is
+/// deleted, without listing the queue. A waiter behind two blockers never sees its predecessor first.
 constexpr std::ptrdiff_t blockers_per_queue = 2;
 /// How many successive leaders of a claim election are asked to step down. If yet another candidate wins, replace_claim()
 /// replaces that leader's znode without asking.
@@ -38,7 +38,7 @@ constexpr int most_leaders_asked = 2;
 /// Whether the name has the prefix that zkrecipes and Curator give to every contender.
 bool has_protected_name(std::string_view path) { return node_name(path).starts_with("_c_"); }
 
-/// Whether `znode` belongs to a zkr that runs this process as its command, at any depth.
+/// Whether `znode` belongs to a zkr process that has started this process as its COMMAND, directly or indirectly.
 bool runs_under(const std::string& znode) { return std::ranges::count(enclosing_holders(), znode) != 0; }
 
 bool has_election_pattern(std::string_view path) { return has_pattern(path, recipes::latch_pattern); }
@@ -48,7 +48,7 @@ bool has_lock_pattern(std::string_view path) {
          has_pattern(path, recipes::reader_pattern);
 }
 
-/// Returns the name pattern that this client's own znode needs, so that all contenders of the same recipe as `other` wait for
+/// Returns the name pattern for an exclusive contender of the same recipe as `other`. All contenders of that recipe wait for
 /// it.
 std::string_view exclusive_pattern_beside(std::string_view other) {
   if (has_election_pattern(other)) return recipes::latch_pattern;
@@ -77,8 +77,8 @@ bool form_one_queue(const std::vector<std::string>& names) {
   return false;
 }
 
-/// Returns the name suffix for this client's blocking contenders. It includes the first custom pattern (--own-pattern) in
-/// the queue, so that the client that uses that pattern waits for them too.
+/// Returns the name suffix for our blocker znodes. If a contender in `queue` has a custom name pattern (--own-pattern), the
+/// suffix copies the first such pattern. Other clients that use the pattern then wait for the blockers too.
 std::string blocker_suffix(const std::vector<std::string>& queue, std::string_view kind) {
   for (const auto& one : queue) {
     for (const auto recipe_pattern : {recipes::mutex_pattern, recipes::latch_pattern}) {
@@ -151,7 +151,7 @@ result<bool> takeover::advance(const scanned_tree& tree) {
     if (kinds.contains(recipes::writer_pattern)) kinds.erase(recipes::mutex_pattern);
     if (!has_ended() && !given_up_.contains(directory)) take_queues(directory, kinds, root);
   }
-  // Only the following steps disturb other clients.
+  // The steps above have only prepared the takeover. The steps below disturb other clients.
   if (!failure_) take_claims(tree);
   if (!failure_) send_back_waiters();
   if (!failure_) await_answers();
@@ -211,8 +211,8 @@ void takeover::take_queue(const std::string& directory, std::string_view kind, c
   // Ask each holder to release the lock. A semaphore's `locks` directory cannot be told from a mutex, so its first waiter is
   // asked too. That does no harm: the waiter later takes a permit, which is then broken like the others.
   for (std::size_t i = 0; i < holders; ++i) {
-    // check_not_in_use() has let this reservation pass because it has expired, is newer than the scan, or runs this command
-    // in one of its steps.
+    // check_not_in_use() rejects most reservations earlier. A reservation gets here if it has expired, if it was created
+    // after the scan, or if this command runs under it.
     if (recipes::is_reservation(ahead[i])) {
       return fail(
           error(errc::invalid_state, "break", directory,
@@ -256,7 +256,7 @@ errc takeover::add_blockers(const std::string& directory, std::string_view recip
   transaction writes;
   writes.create(trial).remove(trial);
   for (const auto& one : queue) {
-    // A single blocker is left if another client has deleted the second one. Replace it with a new pair.
+    // If only one of our two blockers is left, replace it with a new pair.
     if (is_blocker(one)) writes.remove(one);
   }
   for (std::ptrdiff_t i = 0; i < blockers_per_queue; ++i) {
@@ -268,8 +268,8 @@ errc takeover::add_blockers(const std::string& directory, std::string_view recip
   return code_of(added);
 }
 
-/// Records a lock that this client cannot keep other clients from taking, because it may not create znodes there. The command
-/// fails unless the lock has no waiters, has not been taken again since an earlier round, and one transaction can delete the
+/// Records a lock in which this client may not create znodes, so that other clients can still take it. The command continues
+/// only if the lock has no waiters, no client has retaken it since an earlier round, and one transaction can delete the
 /// whole tree.
 /// @param kind  The name pattern of the queue, or "" for a claim election.
 void takeover::leave_open(const std::string& lock, std::string_view kind, bool has_waiters) {
@@ -366,7 +366,7 @@ bool takeover::may_occupy(const std::string& claim) {
 bool takeover::replace_claim(const std::string& claim, const std::string& epoch_path) {
   has_acted_ = true;
   const auto name = name_of(claim);
-  // The next round tries again after any other error.
+  // A failure to connect and no_auth end the command. After any other error, the next round tries again.
   const auto not_replaced = [&](const error& why) {
     if (!occupant_) {
       fail(why);
@@ -485,7 +485,7 @@ bool takeover::can_ask(const std::string& lock, const std::string& holder) {
 /// Handles a lock whose holder runs this process as its COMMAND. Taking that lock would kill this process, so the lock is
 /// deleted only if no other process uses it.
 void takeover::leave_own_lock(const std::string& lock, const std::string& holder) {
-  // If the lock is a reservation, there are two queues: its steps wait among its children, and other contenders among its
+  // A reservation has two queues. The commands that run under it queue as its children, and other contenders as its
   // siblings.
   std::vector<std::string> queues{lock};
   if (recipes::is_reservation(lock)) queues.emplace_back(parent_path(lock));

@@ -103,7 +103,7 @@ class takeover {
   std::stop_source over_;  // Cancels the watches that wait for a leader to delete its claim znode.
   const std::int64_t session_;
   const std::string blocker_prefix_;
-  std::optional<client> occupant_;  // Its session owns the znodes that replace those of claim elections' leaders.
+  std::optional<client> occupant_;  // A second client, which owns the znodes that replace_claim() creates.
   // How many leaders were asked to step down, by the path of the claim znode.
   std::map<std::string, int> leaders_asked_;
 
@@ -112,10 +112,10 @@ class takeover {
   std::set<std::string, std::less<>> groups_;    // the partition groups that have been found
   std::vector<detail::break_request> requests_;
   std::vector<std::string> locks_;  // the lock of each entry in `requests_`
-  /// For each queue, the contenders ahead of this client's own znodes, and how many of these contenders are holders.
+  /// For each queue: the contenders ahead of this client's blocker znodes, and how many of those contenders hold the lock.
   std::vector<std::pair<std::vector<std::string>, std::size_t>> blocked_queues_;
   std::set<std::pair<std::string, std::string>> open_locks_;            // each lock with the name pattern of its queue
-  std::map<std::string, std::optional<recipes::pause_record>> pauses_;  // of each directory, as last listed
+  std::map<std::string, std::optional<recipes::pause_record>> pauses_;  // the `zkr pause` state by directory
   std::optional<error> failure_;
   bool is_tree_small_ = false;  // One transaction can delete the whole tree.
   bool has_acted_ = false;

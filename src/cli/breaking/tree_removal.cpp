@@ -58,8 +58,8 @@ class delete_permission_check {
 
 using recipes::partitions::group_paths;
 
-/// Whether the owner may delete this znode when `takeover` asks it to. That holds for a contender, for a partition's claim,
-/// and for the leader's znode of a claim election, which is written once after its creation.
+/// Whether the znode's owner may delete it when `takeover` asks for a release. This is true for a contender, for a
+/// partition's claim, and for the leader's znode of a claim election, which is recognized by a version above 0.
 bool may_be_given_up(const scanned_tree& tree, const std::string& path) {
   const auto found = tree.ephemerals.find(path);
   return found != tree.ephemerals.end() &&
@@ -146,7 +146,8 @@ result<void> delete_permission_check::finish(const scanned_tree& tree, bool skip
   return {};
 }
 
-/// Fails if a znode hides its children, and with `checks_deletion` also if this client may not delete a znode.
+/// Scans the tree. Fails if a znode has children that this client may not list. With `checks_deletion`, it also fails if
+/// this client may not delete a znode.
 result<scanned_tree> scan_tree(const operations& on, std::optional<duration> timeout, const std::string& root,
                                bool checks_deletion) {
   progress shown;
@@ -273,9 +274,9 @@ result<void> tree_removal::remove_in_rounds(const std::string& root) {
       if (!has_acted) locks->warn_of_others(*tree);
     }
     if (!has_acted) {
-      // Decide whether to delete the tree in one transaction. A contender that joins after the scan makes the deletion fail.
-      // If this client cannot block that lock (`is_open`), the command must then give up, and a single transaction leaves the
-      // tree whole. Otherwise, after a few failed attempts, the tree is deleted piece by piece, to make progress against a
+      // Decide whether to delete the tree in one transaction. A contender that has joined since the scan makes the deletion
+      // fail. If this client cannot block new contenders (`is_open`), the command then gives up, so use one transaction to
+      // leave the tree intact. Otherwise switch to several transactions after a few failures, to make progress against a
       // concurrent writer.
       using grouping = znode_deleter::grouping;
       const bool is_open = locks && locks->has_open_locks();

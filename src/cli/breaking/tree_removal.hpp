@@ -31,7 +31,7 @@ class tree_removal {
 
  private:
   [[nodiscard]] result<void> remove_in_rounds(const std::string& root);
-  /// Deletes the expired reservations, and takes them out of `tree`. @return False if one may be left.
+  /// Deletes the expired reservations, and removes them from `tree`. @return False if a reservation may still exist.
   [[nodiscard]] result<bool> delete_expired(operations on, const znode_versions& expired, scanned_tree& tree);
   [[nodiscard]] result<bool> delete_tree(const operations& on, const scanned_tree& tree, bool at_once);
   /// Returns the signal source. After the first call, a signal no longer kills the process, so the command can undo its

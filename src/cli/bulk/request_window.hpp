@@ -43,7 +43,7 @@ class request_window {
   request_window& operator=(request_window&&) = default;
 
   [[nodiscard]] call_options wait() const { return {.timeout = duration::max(), .stop = gave_up_.get_token()}; }
-  /// Takes replies until another request fits. @return false after fail(): the caller should send no more.
+  /// Processes replies until there is room for another request. @return false after fail(): stop sending requests.
   [[nodiscard]] bool admit() {
     while (is_full()) take_oldest();
     return ok();

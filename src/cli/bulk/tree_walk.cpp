@@ -92,7 +92,7 @@ class tree_walker {
 
   operations on_;
   const tree_visitor& visitor_;
-  std::vector<std::string> to_list_;  ///< Znodes for which a read of the data is not enough.
+  std::vector<std::string> to_list_;  ///< The znodes whose children still have to be listed.
   std::vector<std::string> todo_;
   request_window window_;
   recipes::read_budget budget_;

@@ -16,9 +16,9 @@ struct tree_visitor {
   std::function<void(tree_node& one, const error* unread)> visit;
   /// May remove the names of children that are not to be visited.
   std::function<void(const std::string& path, std::vector<std::string>& names)> descend = {};
-  /// While the average data size of the znodes is at most this, the walk reads their data in batches, and lists only the
-  /// znodes whose stat shows children. Otherwise it lists every znode. Only reads of data can be combined in one request, and
-  /// a request costs a server far more than a little data does.
+  /// If the znodes' average data size is at most this, the walk reads their data in batches, and lists only the znodes whose
+  /// stat shows children. Otherwise it lists every znode. Batches are cheaper for the server, but listings cannot be
+  /// batched.
   std::size_t small_bytes = 128;
   /// If at most this many znodes are waiting to be visited, the walk lists their children directly. Reading the data first
   /// would cost a second round trip for each znode with children.

@@ -26,7 +26,7 @@ result<std::vector<error>> run_trials(operations on, std::optional<duration> tim
       };
       if (window.admit()) on.async_commit(trial(i), window.then<std::vector<transaction_result>>(take), window.wait());
     }
-    // A trial changes nothing, so the error does not say that its outcome is unknown.
+    // Return a new error without the flag "outcome unknown", because a trial never changes anything.
     if (const auto done = window.finish(); !done) return error(done.error().code(), "check the permissions");
   }
   return outcomes;

@@ -74,9 +74,10 @@ std::string_view identity_name(const acl_entry& entry) {
   return std::string_view(entry.id).substr(0, entry.scheme == "digest" ? entry.id.find(':') : std::string::npos);
 }
 
-/// The permissions that `acl` gives to the identity that `other` names.
+/// Returns the permissions that `acl` grants to the identity in the ACL entry `other`. `own` has this client's identities.
 std::int32_t permissions_for(const acl_entry& other, const acl_list& acl, const result<std::vector<identity>>& own) {
-  // The scheme auth stands for all of this client's identities except its address. Servers before 3.7 do not list them.
+  // The scheme `auth` stands for all identities of this client except its IP address. Servers before 3.7 cannot list these
+  // identities, so any identity then counts as ours.
   const bool is_own =
       other.scheme != "world" && other.scheme != "ip" &&
       (!own || std::count(own->begin(), own->end(), identity{other.scheme, std::string(identity_name(other))}) > 0);
@@ -108,8 +109,8 @@ void warn_of_open_znodes(operations& client, const acl_list& acl, const std::vec
 /// The ACL that new znodes can inherit from their nearest existing ancestor.
 struct inheritance {
   std::string from;
-  /// The permissions that the ancestor `from` gives to everyone. It is perms::all if these permissions already leave the
-  /// ancestor's children unprotected.
+  /// The permissions that the ancestor `from` gives to world:anyone. If anyone may list, create and delete its children,
+  /// they are unprotected anyway, and this field is perms::all.
   std::int32_t public_perms = 0;
   std::optional<acl_list> acl = {};
   std::string obstacle = {};  ///< Why there is no `acl`.

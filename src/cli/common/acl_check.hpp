@@ -15,7 +15,6 @@ namespace zkr::cli {
 /// The permissions that most recipes need on their own znodes.
 inline constexpr std::int32_t usual_permissions = perms::create | perms::remove | perms::read | perms::write;
 
-/// Describes how a command uses its ACL.
 struct acl_use {
   /// The directory in which the command creates znodes. It need not exist yet.
   std::string directory;
@@ -28,10 +27,10 @@ struct acl_use {
   bool keeps_readers = false;
 };
 
-/// Chooses the ACL of a command's new znodes by the rule in `zkr acl --help`, and stores it in `acl`, which holds the
-/// value of --acl. Prints an error if the rule yields no ACL, if the server rejects the ACL, or if it would lock this client
-/// out. With --acl, prints a warning for each znode of `relied_on` that others may change although `acl` would not let them.
-/// Changes nothing on the server. @return an exit status.
+/// Chooses the ACL of a command's new znodes by the rule in `zkr acl --help`. `acl` holds the value of --acl on entry, and
+/// the chosen ACL on return. Prints an error if the rule yields no ACL, if the server rejects the ACL, or if the ACL would
+/// lock this client out. With --acl, it warns of each znode in `use.relied_on` that others may change although `acl` would
+/// forbid that. Changes nothing on the server. @return an exit status.
 [[nodiscard]] int choose_acl(operations client, const connection_settings& with, acl_list& acl, const acl_use& use,
                              const call_options& wait = {});
 

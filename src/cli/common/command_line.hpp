@@ -13,23 +13,22 @@
 
 namespace zkr::cli {
 
-/// The parsed command line.
 struct command_line {
   connection_settings with;
   inherited_signals signals;
   std::vector<std::string> command;  ///< The COMMAND after `--`, for a command that runs another program.
   std::function<int()> run;          ///< The chosen command; returns the tool's exit status.
 
-  std::vector<const CLI::Option*> typed;  ///< The options that come neither from a variable nor from a file.
+  std::vector<const CLI::Option*> typed;  ///< The options that were on the command line itself.
 
   [[nodiscard]] bool is_typed(const std::string& option) const;
-  /// Resets the `value` of an option unless it was typed, because a default does not apply to this use of the command.
+  /// Resets `value` unless the option was on the command line. Use it if a default from a variable or file must not apply.
   template <typename Value>
   void drop_default(const std::string& option, Value& value) const {
     if (!is_typed(option)) value = Value();
   }
-  /// Warns about each of `options` that was typed. Environment variables and the defaults file serve many commands, so
-  /// they cause no warning. It is not an error, because existing scripts may pass such options.
+  /// Warns that each of `options` on the command line has no effect. This is no error, because existing scripts may pass
+  /// such options. Values from the environment or the defaults file cause no warning, because they serve many commands.
   void warn_of_no_effect(std::initializer_list<const char*> options, std::string_view when) const;
 
   /// Makes `action` the one to run if the user chooses `subcommand`.

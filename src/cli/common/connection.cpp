@@ -61,8 +61,8 @@ int take_uri(connection_settings& with) {
   take_server_list(with);
   if (!with.tls) with.tls = std::move(all->tls);
   if (!with.kerberos) with.kerberos = std::move(all->kerberos);
-  // Remove the options for crashes from `other`, which all clients of this process use, because two clients cannot share a
-  // session file. Only the commands that hold a lock, leadership or a registration use these options.
+  // Keep the crash options and `session_file` out of `with.other`, which all clients of this process use. Two clients cannot
+  // share a session file. Only the commands that hold a lock, leadership or a registration use these options.
   all->close_on_crash = false;
   const auto delay = std::exchange(all->close_on_crash_delay, {});
   if (!with.crash_delay) with.crash_delay = delay;

@@ -54,7 +54,6 @@ int reject_servers(const connection_settings& with, int status);
 
 [[nodiscard]] client_options make_client_options(const connection_settings& with);
 
-/// The result of an attempt to open a client.
 struct connect_outcome {
   result<zkr::client> client;
   std::string last_attempt = {};  ///< After a timeout, the most informative failure at any address. It may be empty.
@@ -75,12 +74,12 @@ struct connect_outcome {
 
 /// Records that the user authenticates by this option, such as --login. Call it before this process starts threads.
 void note_identity_option(std::string option);
-/// Returns the advice to print after `no_auth`. It suggests the options that note_identity_option() has recorded, if any,
-/// because an ACL rarely admits another kind of identity than the one that the user has already tried.
+/// Returns the advice to print after `no_auth`. If the user already authenticates, the advice names only the options in use
+/// (see note_identity_option()), because an ACL rarely admits another kind of identity.
 [[nodiscard]] std::string permission_advice();
 
-/// Prints one line about a failure, followed by `advice` on what to do. After `no_auth`, it adds permission_advice(),
-/// which the error's own detail must therefore leave out. @return exit_status::failure.
+/// Prints one line about a failure, followed by `advice` on what to do. For `no_auth`, it also prints permission_advice(),
+/// so the error's detail must not repeat that advice. @return exit_status::failure.
 int print_error(const error& why, std::string_view advice = {});
 /// Like print_error(), for a failed connection attempt. It adds advice on what to check.
 int print_connect_error(const error& why, const connection_settings& with, std::string_view last_attempt = {});

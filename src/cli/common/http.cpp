@@ -7,7 +7,7 @@
 
 namespace zkr::cli {
 
-// HTTP is in a module, so that a process without these ports does not load libmicrohttpd and its TLS library.
+// The HTTP server is in a module, so that only a process with an HTTP port loads libmicrohttpd and its TLS library.
 result<std::unique_ptr<http_server>> open_http(const std::string& address, int port, const http_handler& answer,
                                                const http_gate& gate) {
   const auto found = find_in_module("zkr_http.so", "zkr_open_http");

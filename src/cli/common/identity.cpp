@@ -30,7 +30,7 @@ kerberos_options& kerberos_of(connection_settings& with) {
 
 int reject_identity(const std::string& why) { return exit_with(exit_status::failure, "{}", why); }
 
-/// The option that goes with the variables of `prefix`, such as --source-auth for ZKR_SOURCE_.
+/// Returns an option's name for a prefix of environment variables, such as --source-auth for ZKR_SOURCE_ and "auth".
 std::string option_for(const std::string& prefix, const char* name) {
   std::string end = detail::ascii_lower(prefix.substr(prefix.find('_') + 1));
   if (!end.empty()) end.back() = '-';

@@ -74,7 +74,7 @@ int take_library_variables(connection_settings& with) {
     taken.push_back(name);
   }
   if (taken.empty()) return exit_status::ok;
-  // As in take_uri(), turn this option off. Only the commands that hold a lock, leadership or a registration use it.
+  // Keep close_on_crash off here. Only the commands that hold a lock, leadership or a registration use that feature.
   options.close_on_crash = false;
   if (const auto valid = options.validate(); !valid && before.validate().has_value())
     return exit_with(exit_status::usage, "{}: {}", fmt::to_string(fmt::join(taken, ", ")),

@@ -2,13 +2,13 @@
 
 #include "cli/common/connection.hpp"
 
-// The variables of client_options::from_env() that belong to no option of the tool.
+// Handles the environment variables that client_options::from_env() reads and that have no command-line option.
 namespace zkr::cli {
 
-/// Applies the library's ZKR_* variables that have no option in the tool. Call it after take_uri(). As in the library, the
-/// variables override a URI in ZKR_SERVERS, but the tool's options override the variables. Unlike from_env(), it ignores
-/// empty and unknown variables, such as the ZKR_PORT that Kubernetes sets. Prints errors on standard error. @return an exit
-/// status.
+/// Applies the library's ZKR_* variables that have no command-line option. Call it after take_uri(). The variables override a
+/// URI in ZKR_SERVERS, and the tool's options override the variables. Empty and unknown variables are ignored, such as the
+/// ZKR_PORT that Kubernetes sets. Prints errors on standard error.
+/// @return an exit status.
 [[nodiscard]] int take_library_variables(connection_settings& with);
 
 /// Sets ZKR_SERVERS to the user's hosts and chroot, so that COMMAND inherits them. Does nothing if the variable is set. Also
@@ -25,7 +25,7 @@ void export_servers(const connection_settings& with);
 /// Whether the user has set a session timeout. If not, the tool requests its default, and no command except `zkr doctor`
 /// warns when a server negotiates a shorter timeout.
 [[nodiscard]] bool has_chosen_timeout(const connection_settings& with);
-/// False after ZKR_CLOSE_ON_CRASH=false.
+/// Returns false if the environment has ZKR_CLOSE_ON_CRASH=false.
 [[nodiscard]] bool may_close_on_crash();
 
 }  // namespace zkr::cli

@@ -20,7 +20,7 @@ void limit_waits_for_stderr() noexcept;
 /// @return false if the write or wait_for_output() fails.
 [[nodiscard]] bool print_line(std::string line, time_point until = no_deadline);
 
-/// Finds the faults of this host that make a command fail whatever its task is.
+/// Detects problems of this host, such as a closed standard output, that would make any COMMAND fail.
 class host_fault_check {
  public:
   host_fault_check();

@@ -108,8 +108,8 @@ void inherited_signals::restore() const noexcept {
   sigaction(SIGPIPE, &pipe_, nullptr);
   sigaction(SIGCHLD, &child_, nullptr);
   sigset_t mask = mask_;
-  // A shell script starts its background jobs with SIGINT and SIGQUIT ignored. The command must not inherit that for the
-  // signal of --stop-signal.
+  // The command must be able to receive the signal of --stop-signal. That signal may have been inherited as ignored, because a
+  // shell script starts its background jobs with SIGINT and SIGQUIT ignored.
   if (stop_signal != SIGTERM) {
     ::signal(stop_signal, SIG_DFL);
     sigdelset(&mask, stop_signal);
@@ -135,8 +135,8 @@ bool stop_group(int signal) noexcept {
   let_through(signal);
   sigset_t pending;
   sigpending(&pending);
-  // A pending SIGCONT shows that the group was stopped and then continued. A pending SIGTTIN or SIGTTOU counts too: if another
-  // process of the group has since tried to use the terminal, the kernel has sent that signal and discarded the SIGCONT.
+  // A pending SIGCONT shows that the group was stopped and then continued. A pending SIGTTIN or SIGTTOU shows the same, because
+  // the kernel discards the SIGCONT when it sends one of these to a group that tries to use the terminal.
   return std::ranges::any_of(std::array{SIGCONT, SIGTTIN, SIGTTOU},
                              [&pending](int number) { return sigismember(&pending, number) == 1; });
 }
@@ -184,7 +184,7 @@ signal_source::signal_source(activity doing) {
 std::optional<int> signal_source::read() noexcept {
   signalfd_siginfo info{};
   if (::read(fd_.get(), &info, sizeof info) != static_cast<ssize_t>(sizeof info)) return std::nullopt;
-  // A zkr that runs this process (it sets ZKR_NODE) forwards Ctrl-C as an ordinary SIGINT, which also counts as typed.
+  // If ZKR_NODE is set, this process runs under another zkr. That zkr forwards Ctrl-C as SIGINT, so SIGINT counts as typed.
   typed_ = info.ssi_code == SI_KERNEL || (info.ssi_signo == SIGINT && std::getenv("ZKR_NODE") != nullptr);
   if (typed_ && info.ssi_signo == SIGINT) has_read_ctrl_c = true;
   return static_cast<int>(info.ssi_signo);

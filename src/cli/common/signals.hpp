@@ -13,7 +13,7 @@ namespace zkr::cli {
 /// What a signal means to the tool. signals.cpp has the table.
 enum class signal_role {
   stop,            ///< The tool cleans up and exits.
-  stop_or_reload,  ///< Like `stop`, unless the tool forwards the signal to a command that survives it.
+  stop_or_reload,  ///< Like `stop`, but the tool keeps running if COMMAND survives the forwarded signal.
   other,
 };
 [[nodiscard]] signal_role role_of(int signal) noexcept;
@@ -28,7 +28,7 @@ inline constexpr std::chrono::seconds signal_survival_time{10};
 /// Returns a name such as INT, or an empty string if --stop-signal does not accept the signal.
 [[nodiscard]] std::string_view stop_signal_name(int signal);
 
-/// What a subcommand is doing, which decides the signals that it handles. The others keep their default action.
+/// What a subcommand is doing. This decides which signals it handles. All other signals keep their default action.
 enum class activity : unsigned {
   changing = 1,     ///< It changes znodes, and must not be killed halfway.
   following = 2,    ///< It runs until it is stopped.
@@ -36,7 +36,7 @@ enum class activity : unsigned {
   supervising = 8,  ///< It runs commands.
 };
 
-/// The signal mask and the dispositions that this process was started with; a command that it starts gets them back.
+/// The signal mask and dispositions that this process inherited. They are restored for each command that it starts.
 class inherited_signals {
  public:
   /// Saves the signal mask and the dispositions. Then ignores SIGPIPE, blocks SIGTTOU and resets SIGCHLD so that this
@@ -65,13 +65,13 @@ bool stop_group(int signal) noexcept;
 /// Ends this process by a signal that is blocked.
 void end_by(int signal) noexcept;
 
-/// Keeps exited children until waitpid() reaps them, even if this process or its parent adopts orphans.
+/// Stops the kernel from reaping this process's children automatically, so that waitpid() returns their exit statuses.
 void keep_exit_statuses() noexcept;
 
-/// Ends this process by SIGINT if the user has pressed Ctrl-C, because a shell stops its script only then. Every
-/// subcommand passes through here after it has cleaned up. @return the status to exit with otherwise.
+/// Kills this process with SIGINT if the user has pressed Ctrl-C. A shell aborts its script only if the child dies of that
+/// signal. Runs after every subcommand has cleaned up. @return the exit status, if the process is still alive.
 [[nodiscard]] int final_status(int status);
-/// Makes final_status() ignore Ctrl-C, because that is the normal end of this subcommand, or COMMAND has handled it.
+/// Makes final_status() ignore Ctrl-C. Call it if Ctrl-C is the normal way to end the subcommand, or if COMMAND handled it.
 void accept_ctrl_c() noexcept;
 
 /// Delivers signals through a descriptor that can be polled. The signals stay blocked after its destruction.

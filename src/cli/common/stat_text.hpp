@@ -22,15 +22,15 @@ using detail::utc;
 /// Returns the stat as lines of the form "name value", with times in UTC.
 [[nodiscard]] std::string stat_lines(const stat_t& stat);
 [[nodiscard]] nlohmann::ordered_json stat_json(const stat_t& stat);
-/// Returns the number that the next sequential child gets, which is the number of children ever created. The stat lacks that
-/// number, but has cversion = 2 * creations - numChildren. The sum is unsigned, because cversion overflows after 2^30 creations.
+/// Returns the sequence number of the next child, which equals the number of children ever created. It follows from cversion =
+/// 2 * creations - numChildren. The sum is unsigned, because cversion overflows after 2^30 creations.
 [[nodiscard]] inline std::int64_t next_sequence_number(const stat_t& stat) noexcept {
   return (static_cast<std::uint32_t>(stat.cversion) + static_cast<std::uint32_t>(stat.num_children)) / 2U;
 }
 /// Adds the data as a JSON field: "data" if it is UTF-8, and otherwise "data_base64".
 void put_data(nlohmann::ordered_json& into, const std::string& data);
-/// Formats JSON on one line. A field NAME that is not UTF-8 gets replacement characters, and a field NAME_base64 is added
-/// with its exact bytes.
+/// Formats JSON on one line. If the value of a field NAME is not UTF-8, its invalid bytes become replacement characters, and an
+/// extra field NAME_base64 holds the exact bytes.
 [[nodiscard]] std::string json_line(const nlohmann::ordered_json& what);
 /// Prints a JSON document and a newline to standard output. @return the exit status.
 int print_json(const nlohmann::ordered_json& what);

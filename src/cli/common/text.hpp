@@ -27,9 +27,8 @@ using detail::parse_number;
 
 using detail::shell_word;
 
-/// Registers an argument that has the form of credentials or of a URI with options, so that messages show only its
-/// first part. A message may quote such an argument if it was given in the wrong place. Paths and valid server lists
-/// are not hidden. Call it before this process starts threads.
+/// Registers `word` as a secret if it looks like credentials or like a URI with options. Messages that quote a misplaced
+/// argument then show only its start. Paths and valid server lists are not hidden. Call it before starting any thread.
 void hide_secrets_of(std::string_view word);
 /// Like hide_secrets_of(), for an argument that is known to be USER or USER:PASSWORD.
 void hide_password_after_user(std::string_view word);

@@ -35,7 +35,7 @@ measured_character measure_first(std::string_view text) {
   return {bytes, columns < 0 ? 2 : static_cast<std::size_t>(columns)};
 }
 
-/// Removes the start of `text` that fits into `columns`, and returns it. It has at least one character.
+/// Removes and returns as much of the start of `text` as fits into `columns`, but at least one character.
 std::string_view take_fitting(std::string_view& text, std::size_t columns) {
   std::size_t end = 0;
   std::size_t after_space = 0;

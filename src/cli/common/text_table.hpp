@@ -20,7 +20,7 @@ inline constexpr std::size_t unlimited_columns = std::numeric_limits<std::size_t
 class text_table {
  public:
   /// @param titles        A title that starts with '>' aligns its column to the right.
-  /// @param least_widths  Either empty, or a width for each column that applies if the whole table fits.
+  /// @param least_widths  Empty, or a minimum width for each column. The minimums apply only if the whole table fits.
   explicit text_table(const std::vector<std::string_view>& titles, std::vector<std::size_t> least_widths = {});
 
   /// Adds a row. Control characters and invalid UTF-8 are escaped, as by printable().
@@ -38,7 +38,7 @@ class text_table {
     std::string note;
   };
 
-  /// The cells of the columns whose width is not `unlimited_columns`, side by side.
+  /// Formats a row's cells side by side. Leaves out each column whose entry in `widths` is `unlimited_columns`.
   [[nodiscard]] std::string aligned(const row& one, const std::vector<std::size_t>& widths) const;
   [[nodiscard]] std::string folded_text(std::vector<std::size_t> widths, std::size_t columns) const;
 

@@ -341,8 +341,8 @@ int log(const folder_request& asked) {
       at.probe());
   int status = out.flush();
   if (!logs) return print_error(logs.error());
-  // Warn if a snapshot is newer than the last logged transaction. Do not warn if some transactions were read and a server is
-  // running, because that server may have written the snapshot after the logs were read.
+  // Warn if a snapshot is newer than the last logged transaction. The exception is a running server whose logs had some of the
+  // requested transactions. That server may have written the snapshot after this command read the logs.
   if (previous && *previous < asked.to && end_of_gap(at.folder(), *previous, std::nullopt) &&
       (previous == asked.from - 1 || !at.probe()())) {
     print_message("data: warning: no readable log has the transactions from {} on", hex(*previous + 1));

@@ -22,7 +22,7 @@
 namespace zkr::cli {
 namespace {
 
-/// Returns as much of a directory as can be read.
+/// Lists a directory. After an error, returns the entries that were read so far.
 std::vector<std::filesystem::path> entries_of(const std::filesystem::path& directory) {
   std::vector<std::filesystem::path> paths;
   std::error_code failed;
@@ -143,8 +143,8 @@ std::optional<std::int64_t> end_of_gap(const backend::data_folder& in, std::int6
   if (next && *next > last + 1 && !backend::starts_epoch(*next - 1)) return next;
   for (const auto& one : in.list_snapshots().value_or(std::vector<backend::data_file>())) {
     if (one.zxid <= last || (next && one.zxid >= *next)) continue;
-    // A snapshot that is newer than `last` normally shows a gap in the logs. But an election can write a snapshot with the first
-    // zxid of its epoch although no transaction is missing. Such a snapshot counts only if it may hold changes after `last`.
+    // A snapshot that is newer than `last` normally shows a gap in the logs. A snapshot at the start of an epoch does not,
+    // because an election can write it without any new transaction. So check the content of such a snapshot.
     if (!backend::starts_epoch(one.zxid) || may_have_changes_after(in, one, last)) return one.zxid;
   }
   return std::nullopt;

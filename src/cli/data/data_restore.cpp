@@ -30,8 +30,8 @@ struct past_moment {
   std::int64_t time_ms = 0;
 };
 
-/// Finds the transaction that precedes the first one with a time after `time_ms`. So the result includes no later
-/// transaction, even if the clocks went backwards.
+/// Scans the log up to the first transaction whose time is after `time_ms`, and keeps the transaction before it in `found`. So
+/// no transaction up to `found` has a time after `time_ms`, even if the clocks went backwards.
 struct moment_search {
   std::int64_t time_ms;
   std::optional<past_moment> found;
@@ -78,8 +78,8 @@ std::optional<std::int64_t> find_moment(const backend::data_folder& in, std::int
   return search.found->zxid;
 }
 
-/// Loads the state after `zxid`. If that fails, --allow-incomplete accepts the last state in the files, provided that its last zxid
-/// is `zxid`. That state also has some effects of later transactions, which the snapshot includes but the logs lack.
+/// Loads the state after `zxid`. With --allow-incomplete, falls back to the newest state in the files if that ends at `zxid`.
+/// The fallback is inexact, because its snapshot already has some effects of later transactions that the logs lack.
 result<backend::recovered> load_requested(const backend::data_folder& in, std::int64_t zxid,
                                           const folder_request& asked, backend::database& into) {
   auto exact = backend::load_moment(in, zxid, into);
@@ -134,9 +134,8 @@ result<void> stage_and_publish(backend::file_system& files, const backend::datab
   return files.rename(finished, placeholder);
 }
 
-/// Writes `state` as a new data directory. A server would serve an empty tree from a directory without a snapshot. So until
-/// the snapshot is complete, version-2 is a regular file, on which no server can start. That file also excludes other
-/// restores.
+/// Writes `state` as a new data directory. Until the snapshot is complete, version-2 is a regular file instead of a directory.
+/// That file keeps a server from starting and serving an empty tree. It also keeps other restores out.
 int write_restored(const backend::database& state, const std::string& output) {
   const auto files = backend::make_posix_file_system();
   if (const auto made = files->make_directory(output); !made) return print_error(made.error());
@@ -184,7 +183,7 @@ int restore_folder(const folder_request& asked) {
   if (const int status = require_complete(loaded->warning().empty(), asked); status != exit_status::ok) return status;
   const auto raised = zxid_after_restore(at.folder(), loaded->incomplete_until.value_or(*zxid));
   if (!raised) return print_error(raised.error());
-  // The restored state keeps its sessions. Their clients may still rely on leases, so their locks must not become free at once.
+  // The restored state keeps its sessions, and with them their locks. The clients may still have valid leases on those locks.
   state.restore_zxid(*raised);
   if (const int status = write_restored(state, asked.output); status != exit_status::ok) return status;
   return print_after_change(

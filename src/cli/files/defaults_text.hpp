@@ -14,7 +14,7 @@ namespace zkr::cli {
 struct default_entry {
   std::vector<std::string> section;  ///< The command, such as {"config", "set"}. It is empty for a global option.
   std::string key;
-  std::optional<std::string> value;  ///< With its quotes, without its comment. It is unset if the line has only a key.
+  std::optional<std::string> value;  ///< Includes quotes, but no comment. Unset if the line has only a key.
   std::size_t line = 0;
 };
 

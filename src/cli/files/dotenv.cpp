@@ -30,7 +30,7 @@ void read_unquoted(std::string_view rest, dotenv_entry& into) {
   into.value = detail::trim(rest, spaces_and_tabs);
 }
 
-/// Whether a shell would read the unquoted `value` as a value and something else, as in `export A=1 B=2` or `A=1; export A`.
+/// Whether the unquoted `value` contains a second assignment or command, as in `export A=1 B=2` or `A=1; export A`.
 bool has_second_statement(std::string_view value, bool is_exported) {
   for (std::size_t at = 0; at < value.size(); ++at) {
     if (value[at] == ';' && is_export_line(value.substr(at + 1))) return true;

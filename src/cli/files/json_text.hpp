@@ -7,7 +7,7 @@
 
 namespace zkr::cli {
 
-/// How to store JSON numbers. A string keeps the spelling of 1.10 and all digits of a huge integer, which a double loses.
+/// How to store JSON numbers that are not 64-bit integers. Unlike a double, a string keeps every digit, such as the 0 of 1.10.
 enum class json_fractions { as_doubles, as_strings };
 
 /// Parses one JSON document from a file, a znode or a request. Unlike the JSON library, it rejects a document that is nested

@@ -50,7 +50,7 @@ result<line_reader> line_reader::open(const std::string& name, std::size_t line_
 result<std::optional<std::string_view>> line_reader::next() {
   const auto length = measure_line();
   if (!length) return length.error();
-  // A carriage return may be followed by a line feed that has not been read yet.
+  // Read two bytes beyond the line, because the line ending may be "\r\n".
   if (const auto filled = fill(*length + 2); !filled.has_value()) return filled.error();
   const std::string_view rest = unconsumed();
   if (rest.empty()) return std::optional<std::string_view>();

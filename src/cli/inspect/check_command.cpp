@@ -26,7 +26,7 @@ namespace {
 
 using testing::member_role;
 
-/// A value that is not known is NaN. Leaving its series out would restart the `for` period of every alert that uses it.
+/// Formats an unknown value as NaN. Omitting the sample would restart the `for` period of each Prometheus alert on the metric.
 template <typename Number>
 std::string value_or_nan(bool known, Number value) {
   return known ? fmt::to_string(value) : "NaN";
@@ -40,7 +40,7 @@ void add_ensemble_gauges(const ensemble_survey& survey, gauge_list& gauges) {
   gauges.add("zkr_ensemble_quorum", "1 if the ensemble has a quorum that commits writes, otherwise 0", {},
              value_or_nan(quorum != quorum_state::unknown, quorum == quorum_state::present ? 1 : 0));
   gauges.add("zkr_ensemble_leaders", "Servers that report being the leader or standalone", {}, together.leaders);
-  // Without the configuration, a server that is not serving may be an observer.
+  // Without the ensemble's configuration, the voters cannot be counted if a server is down, because it may be an observer.
   const bool knows_voters = !survey.config.servers.empty() || together.voters == together.serving_voters;
   gauges.add("zkr_ensemble_voters", "Voting servers", {}, value_or_nan(knows_voters, together.voters));
   gauges.add("zkr_ensemble_serving_voters", "Voting servers that are known to be serving", {}, together.serving_voters);
@@ -341,8 +341,8 @@ int check(const connection_settings& with, const check_request& asked) {
   const bool alone = single && !asked.prometheus;
   auto survey = alone ? ensemble_survey{std::move(listed)} : survey_ensemble(with, std::move(listed));
   const auto data = single ? testing::data_comparison() : survey_data(with, survey).comparison;
-  // The check of a single member of an ensemble does not test writes. A load balancer runs that check often, and would drop
-  // every server if writes stalled in the whole ensemble.
+  // Do not test writes when checking a single member of an ensemble. Load balancers run that check often. If it tested writes,
+  // an ensemble-wide stall of writes would make them drop every server.
   const bool standalone = survey.servers.size() == 1 && survey.servers[0].state.status.role == member_role::standalone;
   if (!alone || (standalone && writes_may_stall(survey))) probe_writes(with, survey);
 

@@ -60,7 +60,7 @@ class diagnosis {
 struct server_info {
   known_server server;
   server_state state;
-  /// Has no servers if this server is not a member, or has not reported the membership.
+  /// The ensemble's configuration. It lists no servers if this server is not a member or has not reported it.
   detail::published_config membership;
   named_values figures;        ///< The reply to mntr; empty if the server does not allow it.
   named_values configuration;  ///< The reply to conf; empty if the server does not allow it.

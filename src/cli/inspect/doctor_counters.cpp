@@ -25,7 +25,7 @@ std::string counter_remedy(const tree_node& znode) {
            "another parent znode";
   }
   const std::string word = shell_word(path);
-  // The advice forbids -r. A plain delete is safe, because the server rejects it if a contender has joined in the meantime.
+  // Advise `zkr rm` without -r. That is safe, because the server rejects the delete if a contender has joined meanwhile.
   if (znode.stat.data_length == 0) {
     return fmt::format(
         "if it is a lock or an election, reset the counter: while the znode has no children, run zkr rm {} (never with "

@@ -50,7 +50,7 @@ struct server_timing {
   }
 };
 
-/// What is known of the servers that have a ZooKeeper leader. Times are in ms.
+/// The timing settings of the ensemble's servers, combined. Standalone servers are left out. Times are in ms.
 struct ensemble_timing {
   std::optional<server_timing> slowest;  ///< Unset if no server has reported its timing.
   bool tick_is_hidden = false;  ///< A server has not reported its tickTime, so examine_servers() has skipped a check.
@@ -79,8 +79,8 @@ std::optional<ensemble_timing> read_timing(const check_context& context) {
   return all;
 }
 
-/// Returns the user's servers and options as a quoted URI, with `timing` instead of the user's timing options. Secrets are
-/// left out, and the returned text says which ones.
+/// Returns the user's servers and options as a shell-quoted URI, in which `timing` replaces session_timeout and tick_time.
+/// Options with secrets are left out of the URI, and their names follow it.
 std::string uri_with(const connection_settings& with, std::string_view timing) {
   std::string_view given = with.uri;
   std::string uri(given.substr(0, given.find('?')));
@@ -135,8 +135,8 @@ std::string advice_for_clients(const connection_settings& with, const ensemble_t
   return prices.empty() ? advice : fmt::format("{} (then {})", advice, fmt::join(prices, ", and "));
 }
 
-/// Returns the advice for the servers' settings, and its drawback. It is empty if the servers recover as fast as those
-/// of `zkr ensemble init`.
+/// Suggests server settings, and names their drawback. Returns "" if the servers already recover from a stalled leader as fast
+/// as they would with the settings of `zkr ensemble init`.
 std::string advice_for_servers(const ensemble_timing& servers, double in_use, bool with_tick_time) {
   const auto now = servers.slowest.value_or(server_timing());
   // Never advise a longer tickTime, which would invalidate the option `tick_time` of clients that set it.
@@ -144,7 +144,7 @@ std::string advice_for_servers(const ensemble_timing& servers, double in_use, bo
   const server_timing quick{tick, std::floor(3000 / tick), std::ceil(now.init_limit * now.tick / tick)};
   if (quick.outage() >= now.outage()) return {};
   auto settings = fmt::format("syncLimit={}", quick.sync_limit);
-  // initLimit and the default maxSessionTimeout are multiples of tickTime, so the advice also keeps them from shrinking.
+  // A shorter tickTime would also shorten initLimit and the default maxSessionTimeout, so advise values that compensate.
   if (tick < now.tick) {
     const double most = servers.most_timeout < in_ms(duration::max()) ? servers.most_timeout : 20 * now.tick;
     settings = fmt::format("tickTime={}, {}, initLimit={} and maxSessionTimeout={}", tick, settings, quick.init_limit,

@@ -20,7 +20,7 @@ using testing::member_status;
 constexpr double slow_fsync_ms = 1000;          // the threshold of Apache's own warning
 constexpr std::int64_t many_outstanding = 100;  // Apache's server throttles at 1000
 constexpr double most_descriptors = 0.8;
-// With purging, a few snapshots remain, and a few logs, which Apache ZooKeeper extends in steps of 64 MiB.
+// Even a server that purges old files keeps a few snapshots and logs. Apache ZooKeeper grows each log in steps of 64 MiB.
 constexpr double suspicious_file_bytes = 2e9;
 constexpr double plausible_copies_of_data = 20;
 constexpr const char* stray_server_advice =
@@ -242,8 +242,8 @@ void examine_figures(const server_info& one, diagnosis& found) {
   }
 }
 
-/// Returns the size of a server's snapshots and logs, or 0 if it does not report it. The reply to conf has the same
-/// sizes as that to dirs, and also shows whether snapshots and logs share one directory.
+/// Returns the total size of a server's snapshots and logs, or 0 if it is unknown. It uses the four-letter command conf instead
+/// of dirs, because only conf shows whether snapshots and logs share one directory.
 double size_of_data_files(const server_info& one) {
   const auto& conf = one.configuration;
   const auto data = conf.find("dataDir");
@@ -252,7 +252,7 @@ double size_of_data_files(const server_info& one) {
   return value_of(conf, "dataDirSize").value_or(0) + (are_apart ? value_of(conf, "dataLogSize").value_or(0) : 0);
 }
 
-/// The bundled server reports whether its files pile up. For other servers, only the size is known.
+/// Warns if old snapshots and logs pile up. The bundled server reports that directly. For other servers, the size decides.
 void examine_data_files(const server_info& one, diagnosis& found) {
   const double bytes = size_of_data_files(one);
   const auto take = [](double size) { return fmt::format("its snapshots and logs take {:.1f} MB", size / 1e6); };

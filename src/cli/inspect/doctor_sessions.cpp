@@ -35,7 +35,7 @@ struct clock_offset {
   clock_offset(std::string whose, std::int64_t shown_ms, const moment& when)
       : server(std::move(whose)), least_ms(shown_ms - when.last_ms), most_ms(shown_ms - when.first_ms) {}
 
-  /// Returns the offset that the clock has at least, or 0 if the clock may be within the tolerance.
+  /// Returns the end of the range that is nearest to zero, or 0 if the offset may be within the tolerance.
   [[nodiscard]] std::int64_t certain_ms() const {
     if (least_ms > clock_tolerance_ms) return least_ms;
     return most_ms < -clock_tolerance_ms ? most_ms : 0;

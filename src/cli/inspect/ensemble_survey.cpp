@@ -42,15 +42,15 @@ void set_unexamined(surveyed_server& voter, std::string why) {
   voter.server.addresses.clear();
 }
 
-/// Whether a listed server that is not serving may be the same server as a voter that was queried at another address.
-/// The servers may replicate over a separate network, which this host may be unable to reach.
+/// Whether `listed`, a server of the user's list that is not serving, may be `voter` under another address. The voter's address
+/// comes from the configuration, and may be on a replication network that this host cannot reach.
 bool is_down_alike(const surveyed_server& listed, const surveyed_server& voter) {
   if (voter.listed || voter.server.addresses.empty() || listed.state.serves()) return false;
   if (voter.state.status.role == member_role::unreachable && !voter.state.silent) return true;
   return voter.state.status.role == listed.state.status.role && voter.state.silent == listed.state.silent;
 }
 
-/// A server of the configuration for which no listed server has been found yet.
+/// A server of the ensemble's configuration that has not yet been matched to an entry of the user's server list.
 struct sought_server {
   published_server entry;
   std::optional<known_server> address = std::nullopt;
@@ -112,8 +112,8 @@ class surveyor {
     for (std::size_t i = 0; i < asked.size(); ++i) asked[i]->identity = std::move(identities[i]);
   }
 
-  /// Chooses the configuration of the ensemble to which most listed servers belong. It prefers the newest, and then the
-  /// leader's.
+  /// Chooses the configuration of the ensemble that has most of the listed servers. If its servers report different
+  /// configurations, the newest wins, and then the leader's.
   void choose_config() {
     const auto& all = found_.servers;
     const auto rank = [&all](const surveyed_server& one) {
@@ -182,8 +182,8 @@ class surveyor {
     return shared ? std::optional(port) : std::nullopt;
   }
 
-  /// Returns the server's published client address, unless it is ambiguous. Servers behind sidecars all publish the same
-  /// loopback address, which leads to none of them.
+  /// Returns the server's published client address, unless another server publishes the same one. For example, servers behind
+  /// sidecar proxies all publish one loopback address, which is useless to this client.
   [[nodiscard]] std::optional<detail::host_and_port> distinct_client_address(const published_server& entry) const {
     const auto& all = found_.config.servers;
     const auto users =
@@ -192,8 +192,8 @@ class surveyor {
   }
 
   void locate_sought() {
-    // Whether this client can use the client ports in the configuration. They are plaintext ports, which accept TLS only with
-    // client.portUnification. A listed server that was reached by TLS on its configured port shows that this setting is on.
+    // Whether this client can use the client ports in the configuration. Those ports accept TLS only with
+    // client.portUnification. That setting must be on if TLS has already worked on the configured port of a listed server.
     const bool port_suits =
         !with_.tls || std::any_of(found_.servers.begin(), found_.servers.end(), [](const auto& one) {
           const auto own = own_client_address(one);
@@ -229,7 +229,7 @@ class surveyor {
       named.push_back(&one);
     }
     if (names.empty()) return;
-    // These lookups share their timeout with those of the server list.
+    // These DNS lookups get the time that the lookups for the server list have left over, but at least a tenth of the timeout.
     const auto left = std::max(timeout_ - found_.servers.back().server.lookup_time, timeout_ / 10);
     for (auto& server : find_servers(with_, names, deadline_after(boot_clock::now(), left))) {
       auto& address = named[server.entry]->address;
@@ -318,8 +318,8 @@ class surveyor {
     }
   }
 
-  /// Removes the duplicate entry of a server that has answered through a load balancer. The entry with the server's own
-  /// address stays if that address works.
+  /// Handles a server that has two entries, one for a load balancer's address and one for its own. If its own address works,
+  /// the load balancer's entry becomes an alias. Otherwise the entry with its own address is removed.
   void prefer_own_address() {
     auto& all = found_.servers;
     const auto own = std::find_if(all.begin() + 1, all.end(),
@@ -333,8 +333,7 @@ class surveyor {
     }
   }
 
-  /// A listed server that did not report its ID is assumed to be a server of the configuration that was not found
-  /// elsewhere.
+  /// Gives each listed server that did not report its ID the ID of a configured server that is still unaccounted for.
   void match_by_elimination() {
     auto& all = found_.servers;
     for (std::size_t i = 0; i < all.size(); ++i) {
@@ -362,8 +361,8 @@ class surveyor {
     }
   }
 
-  /// If some servers are serving but none reports being the leader, marks the role of those that are not serving as unknown.
-  /// One of them may be a leader with leaderServes=no, which replies like a server outside the quorum.
+  /// If servers are serving but no leader was found, sets the role of each server that is not serving to unknown. Such a server
+  /// may be the leader, because a leader with leaderServes=no replies like a server outside the quorum.
   void doubt_hidden_leader() {
     const auto together = testing::judge(found_.members());
     if (together.leader || together.serving == 0) return;
@@ -375,7 +374,7 @@ class surveyor {
     }
   }
 
-  /// Asks the leader whether the unlisted voters are in sync, if this host cannot reach them, for example due to a firewall.
+  /// Asks the leader about voters that the server list lacks and that this host cannot reach, for example due to a firewall.
   void ask_leader() {
     auto& all = found_.servers;
     const auto is_out_of_reach = [](const surveyed_server& one) {

@@ -21,20 +21,19 @@ enum class server_relation {
 [[nodiscard]] const char* to_string(server_relation relation) noexcept;
 
 struct surveyed_server {
-  known_server server;  ///< An unlisted voter has no addresses if it could not be examined.
+  known_server server;  ///< Has no addresses for a voter outside the server list that could not be queried.
   server_state state;
   server_identity identity = {};
   server_relation relation = server_relation::member;
   std::string same_as = {};  ///< The other name of an alias.
   bool listed = true;        ///< If false, it is a voter that the server list lacks.
-  /// It did not report its ID, and got that of a configured server that was not found elsewhere.
+  /// The server did not report its ID. The survey has guessed the ID by elimination.
   bool presumed = false;
   bool in_sync = false;  ///< It could not be examined, but the leader reports that all voters are in sync.
 
   /// False for an alias, whose state only repeats that of another entry.
   [[nodiscard]] bool is_distinct() const noexcept { return relation != server_relation::alias; }
-  /// Whether the configuration may be stale. A leader keeps the /zookeeper/config of its snapshot, even after an edit of
-  /// zoo.cfg.
+  /// Whether `identity.config` may be stale. A leader serves /zookeeper/config from its snapshot, even if zoo.cfg has changed.
   [[nodiscard]] bool may_have_old_config() const noexcept {
     return identity.is_from_znode && state.status.role == testing::member_role::leader;
   }
@@ -47,7 +46,8 @@ struct surveyed_server {
 struct ensemble_survey {
   std::vector<surveyed_server> servers;  ///< The listed servers in their order, and then the unlisted voters.
   detail::published_config config = {};  ///< Has no servers if the membership is not known.
-  /// Why the list could not be compared with the membership. Empty if no server is serving or publishes a membership.
+  /// Why the server list could not be compared with the ensemble's configuration. It stays empty if all servers are down, or if
+  /// the servers publish no configuration.
   std::string membership_problem = {};
   bool sessions_stall = false;  ///< No server has opened a session in time.
   bool load_balancer = false;   ///< The list is a single address that is not in the configuration.
@@ -64,13 +64,13 @@ struct ensemble_survey {
   [[nodiscard]] std::string verdict(std::string_view label = quorum_label) const;
   /// Returns a sentence that explains the mismatch between the server list and the ensemble for `server`, or "".
   [[nodiscard]] std::string list_note(const surveyed_server& server) const;
-  /// All list notes, and the reason if the list could not be compared with the membership.
+  /// Returns list_note() for each mismatched server, and `membership_problem` if that is set.
   [[nodiscard]] std::vector<std::string> notes() const;
   /// The distinct servers of this ensemble that are serving, including removed ones.
   [[nodiscard]] std::vector<known_server> serving() const;
-  /// The same servers, and those that have responded without reporting their role. They may answer other commands.
+  /// Returns serving(), plus the servers that responded without a role. Those may still answer other four-letter commands.
   [[nodiscard]] std::vector<known_server> reachable() const;
-  /// Returns a sentence for each reason why a query of the reachable servers misses a part of the ensemble.
+  /// Explains why querying only reachable() would miss a part of the ensemble, with one sentence for each reason.
   [[nodiscard]] std::vector<std::string> gaps() const;
 };
 
@@ -87,7 +87,7 @@ struct data_survey {
   bool digests_agree = false;                     ///< A majority has the same digest, and no server has another one.
   std::vector<std::string> without_hash = {};     ///< The servers that do not allow the four-letter command hash.
   std::vector<std::string> without_digests = {};  ///< The servers that compute no digests.
-  std::vector<std::string> uncompared = {};  ///< Members that neither comparison has found to agree with a majority.
+  std::vector<std::string> uncompared = {};  ///< Members whose digest and znode count were not matched to a majority.
 };
 
 /// Compares the data of the members that are serving, by their digests and by their numbers of znodes.

@@ -54,8 +54,8 @@ std::vector<testing::member_status> ensemble_survey::members() const {
   }
   if (testing::judge(statuses).serving == 0 || quorum_of(statuses) != quorum_state::lost) return statuses;
 
-  // Too few servers seem to be up for a quorum, yet one is serving, which suggests that there is a quorum. So a server that
-  // is not serving counts as unknown, unless it is certainly down and the votes can be counted.
+  // The count says that the quorum is lost, but a server is still serving, so the count may be wrong. Mark the servers that are
+  // not serving as unknown. A server keeps its role only if it is certainly down and the votes can be counted.
   const bool countable = config.servers.empty() ? sessions_stall : !config.weighted;
   for (std::size_t i = 0; i < counted.size(); ++i) {
     const auto& one = *counted[i];
@@ -69,8 +69,8 @@ std::vector<testing::member_status> ensemble_survey::members() const {
 quorum_state ensemble_survey::quorum() const {
   if (writes_stall) return quorum_state::lost;
   const auto counted = quorum_of(members());
-  // If the membership is unknown, the serving servers that were counted may not be voters. If no session opens either, which
-  // needs a quorum, the count is not trusted.
+  // Without the configuration, the count may include servers that do not vote. Distrust such a count if no session could be
+  // opened, because opening a session needs a quorum.
   return counted == quorum_state::present && sessions_stall && config.servers.empty() ? quorum_state::unknown : counted;
 }
 

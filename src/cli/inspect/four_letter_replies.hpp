@@ -25,7 +25,7 @@ struct server_state {
   duration took{};                ///< How long the reply took.
   std::optional<double> average_ms;  ///< Latency of all requests since the start.
   std::optional<std::int64_t> longest_ms;
-  std::optional<std::int64_t> received;  ///< Requests since the start; Apache counts these commands too.
+  std::optional<std::int64_t> received;  ///< Requests since startup. Apache includes four-letter commands.
   std::optional<std::int64_t> outstanding;
   std::optional<wire::certificate_expiry> server_certificate;
   std::optional<wire::certificate_expiry> client_certificate;

@@ -28,7 +28,7 @@ struct known_server {
   bool has_dead_address = false;  ///< One of the addresses has not accepted a connection, but a later one has.
 
   [[nodiscard]] testing::query_target target() const { return {addresses, port, problem, host, tls}; }
-  /// Moves the address that has accepted the query to the front, so that later steps do not wait for the others again.
+  /// Moves the address that accepted the query to the front of `addresses`, so that later queries try it first.
   void prefer_address_of(const four_letter_reply& reply);
 };
 

@@ -31,8 +31,8 @@ std::optional<std::int64_t> lag_of(const member_status& member, const std::vecto
                                    const quorum_status& together) {
   if (!together.leader || !serves(member) || &member == &all[*together.leader]) return std::nullopt;
   const member_status& leader = all[*together.leader];
-  // A serving follower has all transactions of earlier epochs. If its zxid is from such an epoch, it lacks only those of the
-  // leader's.
+  // A serving follower has all transactions of earlier epochs. So if its zxid is from an earlier epoch, its lag is the number
+  // of transactions in the leader's current epoch.
   const bool same_epoch = member.zxid >> 32U == leader.zxid >> 32U;
   const std::int64_t applied = same_epoch ? member.zxid & counter_mask : 0;
   return std::max<std::int64_t>(0, (leader.zxid & counter_mask) - applied);

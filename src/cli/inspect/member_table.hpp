@@ -17,8 +17,8 @@ enum class quorum_state {
 /// Counts the voters that are serving. A leader alone proves nothing: it keeps its role for syncLimit ticks after it has
 /// lost its followers.
 [[nodiscard]] quorum_state quorum_of(const std::vector<testing::member_status>& members);
-/// Returns a standalone server that is listed beside other servers, or null. Such a list has no quorum, because its
-/// clients do not share their data.
+/// Returns a standalone server that is listed together with other servers, or null. Such a list counts as having no quorum,
+/// because its servers do not share their data.
 [[nodiscard]] const testing::member_status* stray_standalone(const std::vector<testing::member_status>& members);
 
 inline constexpr std::string_view quorum_label = "quorum: ";
@@ -43,7 +43,7 @@ using lag_list = std::vector<std::optional<std::int64_t>>;
 /// An array with an object for each server.
 [[nodiscard]] nlohmann::ordered_json member_json_rows(const std::vector<testing::member_status>& servers,
                                                       const lag_list& lags);
-/// An object with that array and the verdict.
+/// Returns an object with member_json_rows() and the verdict.
 [[nodiscard]] nlohmann::ordered_json member_json(const std::vector<testing::member_status>& members);
 /// The value of the JSON field `quorum`: true, false, or null if it is unknown.
 [[nodiscard]] nlohmann::ordered_json quorum_json(quorum_state quorum);

@@ -13,9 +13,9 @@ namespace zkr::cli {
 /// What a server reports about itself and about the membership of its ensemble.
 struct server_identity {
   std::optional<std::int64_t> id;   ///< Its server ID (myid).
-  detail::published_config config;  ///< Has no servers if it publishes no membership, or if `problem` is set.
+  detail::published_config config;  ///< Lists no servers if none are published, or if `problem` is set.
   std::string problem;              ///< Why the membership could not be read.
-  bool stalled = false;             ///< It did not open a session in time, which requires a quorum.
+  bool stalled = false;             ///< Opening a session timed out. That step needs a quorum.
   bool is_from_znode = false;       ///< `config` was read from a znode, not with conf.
 };
 
@@ -31,15 +31,15 @@ struct server_identity {
 /// resolves to several servers, the client may therefore connect to another of them.
 [[nodiscard]] std::string session_address(const connection_settings& with, const known_server& server);
 
-/// With TLS or Kerberos, the client needs the host names, and tries their addresses in any order. This shortens the
-/// handshake timeout, so that `count` dead addresses leave time for one that works.
+/// Shortens the handshake timeout, so that the client can try `count` dead addresses and a live one within `timeout`. Only TLS
+/// and Kerberos need this. With those, the client gets host names, and tries their addresses in any order.
 void allow_for_dead_addresses(client_options& options, std::size_t count, duration timeout);
 
 /// The options for a short session with `server`, without the chroot.
 [[nodiscard]] client_options probe_options(const connection_settings& with, const known_server& server,
                                            duration timeout);
 
-/// Opens a session with those options.
+/// Opens a session with probe_options().
 ///
 /// @par Errors  those of `client::connect`; unimplemented if the port answers only four-letter commands.
 [[nodiscard]] result<client> open_probe_session(const connection_settings& with, const known_server& server,

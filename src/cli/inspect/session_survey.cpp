@@ -74,7 +74,7 @@ session_survey survey_sessions(const std::vector<known_server>& servers, time_po
 
   forbidding.clear();
   for (const auto i : leader_first(states)) {
-    // A stalled server may have used up the first deadline.
+    // Use a new deadline, because a stalled server may have used up the deadline for cons.
     const auto dump = query_servers({servers[i]}, {"dump"}, deadline_after(boot_clock::now(), timeout)).front().front();
     if (dump.forbidden()) forbidding.push_back(servers[i].name);
     const auto reported = read_sessions(dump.text);

@@ -214,12 +214,12 @@ bool activity_follower::process_replies() {
 }
 
 /// Returns a table of the servers, followed by a table of the busiest clients.
-/// @param survey  The membership. Its servers correspond to `servers`, whose states replace theirs.
+/// @param survey  Has one entry for each element of `servers`. The newer states in `servers` replace those in the survey.
 /// @param lines   The maximum number of lines.
 std::string activity_text(ensemble_survey survey, const std::vector<server_activity>& servers, std::size_t lines) {
   for (std::size_t i = 0; i < servers.size(); ++i) {
     auto& one = survey.servers[i];
-    // The survey is older than the states, so its other results may no longer hold.
+    // Discard the findings of the survey that the newer states may have made obsolete.
     if (one.state.serves() != servers[i].now.serves()) survey.sessions_stall = false;
     one.in_sync = false;
     one.state = servers[i].now;

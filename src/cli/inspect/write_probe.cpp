@@ -14,8 +14,8 @@ result<void> commit_nothing(const connection_settings& with, const known_server&
   const auto timeout = with.timeout.value_or(default_query_timeout);
   auto session = open_probe_session(with, server, timeout);
   if (!session) return std::move(session).error();
-  // An open session does not prove that writes commit, because with localSessionsEnabled it opens without a write. So also
-  // send a transaction, which the servers log even if they reject it.
+  // Send a transaction too, because with localSessionsEnabled a session opens without any write. The servers log the
+  // transaction even if they reject it.
   transaction nothing;
   nothing.check("/");
   const auto done = session->commit(std::move(nothing));

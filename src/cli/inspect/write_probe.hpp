@@ -5,8 +5,9 @@
 // Servers keep their roles while their disks hang, so only a write shows that an ensemble works.
 namespace zkr::cli {
 
-/// Opens a session and sends a transaction that changes nothing. If neither commits, and the servers commit nothing else
-/// meanwhile, it tries once more on all members at once. Sets `survey.writes_stall` or `survey.write_problem`.
+/// Tests whether the ensemble commits writes, by opening a session and sending a transaction that changes nothing. If that
+/// fails on one server and the zxid has not advanced, tries all members at once. After a second failure, sets
+/// `survey.writes_stall` or `survey.write_problem`.
 ///
 /// It does nothing if the survey has found no quorum. It advances the zxid, so compare the servers' data first.
 void probe_writes(const connection_settings& with, ensemble_survey& survey);

@@ -30,9 +30,9 @@ namespace {
 
 /// Sets the ACLs of a subtree in two phases.
 ///
-/// The first phase finds the znodes. It sets the ACL of an unreadable znode at once, because the new ACL may allow this
-/// client to list the children. The second phase sets all other ACLs, children before their parents. An ACL that locks
-/// this client out therefore hides no znode that is still to be done, even from a second run after an interruption.
+/// The first phase finds the znodes. It sets the ACL of an unreadable znode at once, because the new ACL may allow this client
+/// to list the children. The second phase sets all other ACLs, children before their parents. So even if the new ACL locks this
+/// client out, the unfinished znodes stay reachable, also for a second run after an interruption.
 class tree_acl_setter {
  public:
   tree_acl_setter(operations client, std::optional<duration> timeout, const acl_list& acl, bool skips_server_znodes)
@@ -82,7 +82,7 @@ class tree_acl_setter {
     }
   }
 
-  /// Returns the paths of the znodes that still exist and whose children have not been listed.
+  /// Sets the ACL of each of `nodes`. Returns the paths of the znodes whose children still have to be listed.
   std::vector<std::string> set_all(std::vector<znode> nodes) {
     std::vector<std::string> unlisted;
     for (auto& one : nodes) {
@@ -115,8 +115,8 @@ class tree_acl_setter {
     return true;
   }
 
-  /// Handles a denied write. If an earlier attempt lost its reply, that attempt may have set an ACL that gives this client
-  /// no ADMIN permission, which explains the denial.
+  /// Handles a denied write. If an earlier attempt lost its reply, that attempt may have succeeded. The new ACL may then be the
+  /// reason for the denial, because it may not give this client ADMIN permission.
   void resolve_denial(const znode& one, bool reply_was_lost) {
     if (!reply_was_lost) return denied_.push_back(one.path);
     const auto now = client_.exists(one.path);

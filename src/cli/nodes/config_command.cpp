@@ -29,8 +29,7 @@ namespace {
 
 using json = nlohmann::ordered_json;
 
-/// The output format. `keys` leaves out the values, which may be passwords, because a publisher's output often goes to a
-/// log.
+/// The output format. `keys` omits the values, because they may be passwords and the output often ends up in a log.
 enum class config_form { keys, lines, json_text };
 
 json value_or_null(const std::optional<std::string>& value) { return value ? json(*value) : json(nullptr); }

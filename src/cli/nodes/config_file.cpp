@@ -61,7 +61,7 @@ error foreign_line(std::size_t line, const char* format) {
   return error_in_line(line, fmt::format("this looks like {}, not like a key and a value", format));
 }
 
-/// Whether `line`, whose key is followed by a colon and `value`, introduces the indented lines at the start of `rest`.
+/// Whether `line`, of the form "KEY: `value`", starts a YAML block. `rest` is the text after `line`.
 bool starts_yaml_block(std::string_view line, std::string_view value, std::string_view rest) {
   if (value.size() > 2 || value.find_first_not_of("|>+-") != std::string_view::npos) return false;
   const auto indent = [](std::string_view some) { return some.size() - skip_spaces(some).size(); };
@@ -127,7 +127,7 @@ std::size_t line_with_doubtful_escape(std::string_view text) {
   });
 }
 
-/// Whether a line is an assignment of a shell that a .env file cannot have, such as `set A=1` or `A+=1`.
+/// Whether a line is a shell assignment that is invalid in a .env file, such as `set A=1` or `A+=1`.
 bool is_shell_assignment(std::string_view line) {
   const std::string key = detail::ascii_lower(skip_spaces(line.substr(0, line.find('='))));
   return key.ends_with('+') || key.starts_with("set ") || key.starts_with("declare ") || key.starts_with("readonly ") ||
@@ -349,8 +349,8 @@ result<config_file> read_by_name_and_content(std::string_view text, std::string_
   if (format == config_format::json || starts_like_json(text)) return detected;
   const bool is_output_of_get = format_config(detected->content) == text;
   if (!named) {
-    // The file is invalid in the format of its name. Accept it as output of `zkr config get`, unless it is a .env file with
-    // a quoted value or shell syntax. Such a file more likely has a mistake, which the user should see.
+    // The file is not valid in the format that its name suggests. Accept it if it looks like the output of `zkr config get`.
+    // But a .env file with quotes or shell syntax more likely has a mistake, so report the error for such a file.
     const bool has_quote = format == config_format::env && (has_part(text, "=\"") || has_part(text, "='"));
     const bool is_script = format == config_format::env &&
                            (find_config_line(text, is_shell_assignment) != 0 || has_part(text, "; export "));

@@ -27,8 +27,8 @@ result<config_content> content_of_members(const nlohmann::json& object) {
   return content;
 }
 
-/// json_line() adds a field KEY_base64 beside each value that is not UTF-8. If the configuration has a real key of that
-/// name, config_json() also lists the key in "content_base64", so that the parser does not drop it as an added field.
+/// json_line() adds a field KEY_base64 beside each value that is not UTF-8, and the parser drops such fields again. To keep a
+/// real key named KEY_base64 from being dropped, config_json() also lists that key in "content_base64".
 constexpr std::string_view added_suffix = "_base64";
 
 bool looks_added(const config_content& content, const std::string& key) {
@@ -40,7 +40,7 @@ bool looks_added(const config_content& content, const std::string& key) {
 }  // namespace
 
 result<nlohmann::ordered_json> config_json(std::uint64_t generation, const config_content& content) {
-  // Inserting by key would search all earlier keys of an ordered object. These keys are distinct, so they are appended.
+  // Append the keys, which are known to be distinct. Inserting into an ordered_json object would search all earlier keys.
   nlohmann::ordered_json::object_t values;
   nlohmann::ordered_json::object_t exact;
   values.reserve(content.size());
@@ -63,7 +63,7 @@ result<config_content> parse_config_json(std::string_view text, bool accepts_fla
   if (!document->is_object()) return invalid_config_json("the JSON document must be an object");
   const auto members = document->find("content");
   if (members == document->end() || !members->is_object()) {
-    // A server's error message is often a flat object too, so the user has to say that this one is a configuration.
+    // Accept a flat object only with --format json, because the file could also be a JSON error message from a server.
     if (accepts_flat_object) return content_of_members(*document);
     return invalid_config_json(
         "the JSON document has no \"content\" object, which zkr config get --json prints; to publish the members of a "

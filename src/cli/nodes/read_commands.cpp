@@ -82,8 +82,8 @@ CLI::Option* add(CLI::App& app, command_line& line, const char* name, const char
   auto* const path = add_path(*command, given->path);
   command->add_flag("--json", given->json, "Print JSON");
   line.on(command, [&line, given, what, path, name] {
-    // In a script, PATH does not default to the root. Otherwise, with an unset DIR, `for x in $(zkr ls $DIR); do zkr rm -r
-    // "$DIR/$x"; done` would delete everything.
+    // In a script, PATH does not default to the root. If it did, and DIR were unset, this loop would delete everything:
+    // `for x in $(zkr ls $DIR); do zkr rm -r "$DIR/$x"; done`
     if (path->count() == 0 && ::isatty(STDOUT_FILENO) == 0)
       return exit_with(exit_status::usage, "{}: PATH is required unless the output is a terminal; give / for the root",
                        name);

@@ -72,7 +72,7 @@ std::string parent_of_new_znode(const create_arguments& given) {
 }
 
 int create(client& with, const connection_settings& settings, const create_arguments& given, std::string data) {
-  // Any valid ACL will do for the znode itself, but the client needs CREATE permission on the parents that it creates.
+  // The new znode may have any valid ACL. If --parents has to create parents, their ACL must let this client create children.
   acl_use use{.directory = parent_of_new_znode(given), .needed = 0};
   if (given.parents && code_of(with.exists(use.directory)) == errc::no_node) use.needed = perms::create;
   auto acl = given.acl;
@@ -119,8 +119,8 @@ void add_create(CLI::App& app, command_line& line) {
   });
 }
 
-/// Rejects empty data from a pipe unless the znode's data is empty too, because the pipe's producer has probably failed. If
-/// `version` is `any_version`, it is set to the version that was checked.
+/// Refuses to replace a znode's data with the empty output of a pipe, because the pipe's producer has probably failed. If
+/// `version` is `any_version`, the function sets `version` to the znode's current version.
 int reject_empty_pipe(client& with, const std::string& path, std::int32_t& version) {
   const auto stat = with.exists(path);
   if (!stat) return print_error(stat.error());

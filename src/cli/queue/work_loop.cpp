@@ -31,8 +31,9 @@ class work_loop final : public command_loop {
   /// How often --until-empty checks whether other workers have finished the remaining tasks.
   static constexpr duration empty_poll = 200ms;
   static constexpr duration backlog_poll = 1s;  ///< The interval of that check while tasks are ready.
-  /// After this many checks for an empty queue, the worker cancels its take() and calls try_take() once. try_take() cleans
-  /// up the queue if the worker in charge of that has stalled. It also fails if a quota is full, instead of waiting.
+  /// After this many checks for an empty queue, the worker cancels its take() and calls try_take() once, for two reasons.
+  /// try_take() cleans up the queue if the worker that should do so has stalled. And try_take() reports a full quota, on which
+  /// take() would keep waiting.
   static constexpr int polls_per_try = 10;
 
   /// The state of a pending take() with --until-empty.
@@ -62,7 +63,7 @@ class work_loop final : public command_loop {
     auto options = settings_.queue;
     if (const int status = prepare_queue(client_, connection_, options, request_wait()); status != exit_status::ok)
       return status;
-    // Extend the time limit of the task's claim, because the command gets SIGTERM only at --time-limit and needs time to
+    // Let the claim on the task last longer than --time-limit. The command gets SIGTERM at --time-limit, and needs time to
     // exit.
     if (auto& limit = options.task_time_limit) *limit += std::min(warn_before(), duration::max() - *limit);
     queue_.emplace(client_, std::move(options));
@@ -159,8 +160,8 @@ class work_loop final : public command_loop {
 
   void on_command_end(const command_end& end) {
     storing_.emplace();
-    // A termination shortly before --time-limit counts as a timeout too. The time limit of the task's claim started a little
-    // before the command did, so the claim's lease can be at risk, and terminate the command, just before --time-limit.
+    // A termination shortly before --time-limit counts as a timeout too. The claim on the task has its own time limit, which
+    // started a little before the command did. That limit can therefore terminate the command slightly early.
     if (end.terminated && boot_clock::now() + warn_before() / 2 >= attempt_->limit) {
       give_up("the task exceeded its time limit", after_failure::retry);
     } else if (end.terminated) {
@@ -253,7 +254,7 @@ class work_loop final : public command_loop {
   time_point look_again_at_ = no_deadline;
 };
 
-/// Whether a new queue at `path` would use a directory of the queue at its parent.
+/// Whether the parent of `path` is a queue, `path` is one of that queue's internal directories, and no queue is at `path` yet.
 bool is_inside_queue(operations on, const std::string& path, const call_options& wait) {
   const std::string parent(parent_path(path));
   const recipes::tasks::layout outer(parent);

@@ -22,13 +22,13 @@ struct blockers {
   std::int32_t permits = 1;                                   ///< The call waits if there are this many holders.
 };
 
-/// Whether this process runs under the COMMAND of the holders in `others`, so that waiting for them would deadlock.
+/// Whether waiting for `others` would deadlock, because those holders are zkr processes whose COMMAND started this process.
 [[nodiscard]] bool waits_for_itself(operations on, const blockers& others, const call_options& wait);
 [[nodiscard]] bool is_step_of(std::string_view znode, const std::string& id);
 
 /// How the tool acquires a lock, a permit or the leadership, and the words that its messages use for it.
 struct acquisition {
-  /// Starts to acquire it, with `acl` for new znodes. The handler runs on the client's executor. Only elections use `health`.
+  /// Starts the acquisition, with `acl` for new znodes. `done` runs on the client's executor. Only elections use `health`.
   std::function<void(const operations& on, const acl_list& acl, const watchdog& health, handler<grant> done,
                      call_options wait)>
       start;
@@ -39,9 +39,9 @@ struct acquisition {
   holder_place place = holder_place::queue;
   bool checks_leftover_paths = true;  ///< See check_for_leftover_paths().
   blockers blocked_by = {};
-  /// The holders with which this call can share the lock. If this process runs under the COMMAND of such a holder, waiting
-  /// could deadlock: the call would wait for a queued writer, the writer for the holder, and the holder for the call. The
-  /// call then uses `start_nested`, which fails with `cancelled` instead of waiting.
+  /// The readers with which this call can share the lock. If the COMMAND of such a reader started this process, the call uses
+  /// `start_nested`, which fails with `cancelled` instead of waiting. Waiting could deadlock: this call would wait for a queued
+  /// writer, the writer for the outer reader, and the outer reader for this call.
   blockers shares_with = {};
   decltype(start) start_nested = {};
 };
@@ -55,9 +55,9 @@ using recipes::wait_mode;
                                                  const candidate_options& candidate);
 [[nodiscard]] acquisition lock_acquisition(lock_kind kind, const contender_options& contender, wait_mode mode);
 [[nodiscard]] acquisition permit_acquisition(std::int32_t permits, const contender_options& contender, wait_mode mode);
-/// Acquires the lock for one step of the reservation `id`.
+/// Acquires the lock for `zkr lock --reserved`, after `zkr reserve` has reserved it for `id`. Each such call is a "step".
 [[nodiscard]] acquisition step_acquisition(const contender_options& contender, const std::string& id, wait_mode mode);
-/// Acquires the lock of a job for one run, which it stores in `run`. The grant is empty if the job is done or paused.
+/// Acquires a job's lock for one run, and stores the run's details in `run`. The grant is empty if the job is done or paused.
 [[nodiscard]] acquisition job_acquisition(const scheduled_job_options& options, const contender_options& contender,
                                           recipes::job_wait how, bool has_host_zone,
                                           const std::shared_ptr<job_run>& run);

@@ -14,11 +14,12 @@ void add_crash_options(CLI::App& command, connection_settings& connection);
 
 /// Checks those options, and prints what is wrong. Call it before the supervisor is forked. @return an exit status.
 ///
-/// A free lock on the session file shows that the previous zkr has exited, but its command may still be running. This
-/// function therefore also locks FILE.lock, with a descriptor that the command and all its descendants inherit.
+/// The function also locks a second file, FILE.lock, with a descriptor that the command and all its descendants inherit. The
+/// lock on the session file is not enough, because the command of a previous zkr may outlive that zkr.
 [[nodiscard]] int prepare_crash_options(const connection_settings& connection);
 
-/// Connects a client that has a companion process. If none can be started, prints a warning and connects without.
+/// Connects, and starts a companion process that closes the session if zkr is killed. If that process cannot be started, the
+/// function prints a warning and connects anyway.
 /// @param all_clear  `supervisor::all_clear()`, or -1 if there is no command.
 /// @param chroot_permissions  A missing chroot is created only if --acl gives these permissions to the client.
 [[nodiscard]] connect_outcome connect_as_holder(const connection_settings& connection, client_options options,

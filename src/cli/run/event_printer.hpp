@@ -17,8 +17,8 @@ enum class end_reason {
 
 /// Prints the events of an election or a lock, as text or as JSON lines (see docs/reference/formats.md).
 ///
-/// The tool and its command use a renewed lease only after the line about the renewal has been printed. If the reader stalls, a
-/// write waits only until the lease end that was last announced. It then fails, because the work has to stop at that time.
+/// A renewal extends the command's time only after its line has been printed. If the reader of the output stalls, a write
+/// blocks at most until the last printed end of the lease. The write then fails, because the command has to stop.
 class event_printer {
  public:
   enum class style { silent, text, events };

@@ -25,7 +25,7 @@ struct health_check_settings {
   }
 };
 
-/// Adds the options. The help of --check is `meaning`, and that of --check-failures begins with `giving_up`.
+/// Adds --check and --check-*. `meaning` is the help text of --check, and `giving_up` starts that of --check-failures.
 void add_check_options(CLI::App& command, health_check_settings& check, const std::string& meaning,
                        const std::string& giving_up);
 
@@ -36,7 +36,7 @@ void add_check_options(CLI::App& command, health_check_settings& check, const st
 /// become active at any moment.
 class health_check {
  public:
-  /// @param consequence  follows "so" in the message about a failed check.
+  /// @param consequence  Completes the message "the health check PROBLEM, so ...".
   health_check(health_check_settings settings, supervised_command& probe, std::string consequence)
       : settings_(std::move(settings)), probe_(probe), consequence_(std::move(consequence)) {}
 
@@ -52,7 +52,7 @@ class health_check {
   supervised_command& probe_;
   const std::string consequence_;
   time_point next_run_{};
-  std::optional<std::string> problem_ = "";  ///< How the latest run has failed. It is empty before the first run.
+  std::optional<std::string> problem_ = "";  ///< Why the last check failed. Unset if it passed; "" before any check.
   int failures_ = 0;
   bool healthy_ = false;
   bool has_complained_ = false;

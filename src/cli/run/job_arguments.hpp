@@ -20,7 +20,7 @@ struct job_arguments {
 /// Adds --time-zone, --missed, --attempts and so on. The help shows the values of `into.options` as the defaults.
 void add_job_options(CLI::App& command, job_arguments& into);
 
-/// Makes `settings` run the job. It needs the path, the ID and the ACL.
+/// Configures `settings` to run the job. Its path, ID and ACL must be set already.
 /// @par Errors  those of job_schedule::parse() and check_zones_of_cron().
 [[nodiscard]] result<void> set_job(holder_settings& settings, const job_arguments& given, recipes::job_wait how);
 

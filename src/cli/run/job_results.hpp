@@ -17,13 +17,13 @@ struct run_end {
 
 /// Records the result of the run, and prints anything unusual about it. @return the outcome, if it was recorded.
 [[nodiscard]] std::optional<job_outcome> record_run(const holder_settings& settings, const run_end& end);
-/// Records a run whose command has no result as a failure that uses up no attempt.
+/// Records a run that ended without a result from its command. The run counts as failed, but uses up no attempt.
 void abandon_run(job_run& run, int status, duration timeout);
-/// Says why a successful call has not run the command, if the job is paused or `verbose` is true.
+/// Prints why the command was not run although no error occurred. Prints only if the job is paused or `verbose` is true.
 void explain_no_run(client& with, const holder_settings& settings, bool verbose, const call_options& wait);
-/// Whether the run that was just recorded was for another scheduled time than the one for which this call was started. The
-/// call then still has to make its own run. After a failed run, this is true only if `zkr job retry` had requested that run.
-/// Any other failed run would be due again, and the call would repeat it.
+/// Whether this process still has to run the job for the scheduled time that it was started for, because the run that just
+/// ended was for another time. After a failed run, or with --once-per, this is true only if `zkr job retry` requested that run.
+/// Any other failed run would be due again, so this process would only repeat it.
 [[nodiscard]] bool has_run_other_firing(const operations& on, const holder_settings& settings, job_outcome outcome,
                                         const call_options& wait);
 

@@ -19,8 +19,8 @@ struct lock_arguments {
   bool exclusive = false;
   std::string script;
   std::string reserved;
-  // These defaults turn off the limit on attempts, the retry delay and the check for clock skew. Each call of `zkr lock`
-  // makes only one attempt, and cron starts the call by this host's clock.
+  // These defaults turn off the limit on attempts and the retry delay, because each call of `zkr lock` makes only one attempt.
+  // They also turn off the check for clock skew, because cron starts the call by this host's clock.
   job_arguments job = {.options = {.path = {}, .max_attempts = 0, .retry_delay = {}, .max_clock_skew = std::nullopt}};
 
   [[nodiscard]] bool is_job() const { return job.once_per || !job.expression.empty(); }

@@ -10,8 +10,8 @@ namespace zkr::cli {
 void add_wait_options(CLI::App& command, wait_options& settings);
 
 /// Applies those options and --timeout to `settings` and to `line.with`.
-/// @return true if the call has to try first, and then waits only for what is left of `settings.lock_wait`. As in
-///   flock(1), a short limit does not fail on a free lock.
+/// @return true if the caller must start with a try-lock, and then wait for the rest of `settings.lock_wait`. As in flock(1), a
+/// free lock is then acquired however short the limit is.
 [[nodiscard]] bool apply_wait_options(wait_options& settings, command_line& line);
 
 }  // namespace zkr::cli

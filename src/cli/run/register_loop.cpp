@@ -54,8 +54,8 @@ class register_loop final : public command_loop {
 
   void start_registering();
   void on_registered(result<registration> end);
-  /// Warns once per attempt if another session owns the znode. The library reports nothing before the first
-  /// registration.
+  /// Warns, once per attempt to register, if another session owns the znode. The library reports this only after a registration
+  /// has succeeded.
   void look_for_rival();
   void start_command();
   /// Cancels a pending registration, and deletes the znode in the background.
@@ -160,7 +160,7 @@ void register_loop::start_registering() {
           *service_,
           [done = std::move(done)](result<service_registration> end) mutable {
             if (!end) return done(result<registration>(std::move(end).error()));
-            registration& kept = *end;  // the derived class only adds the instance data
+            registration& kept = *end;  // slicing drops only the instance data
             done(result<registration>(std::move(kept)));
           },
           std::move(wait));

@@ -79,7 +79,7 @@ int make_reservation(const client& with, const connection_settings& connection, 
   int status = choose_acl(with, connection, given.acl, {.directory = given.path, .relied_on = {given.path}}, briefly);
   if (status == exit_status::ok) status = check_nesting(with, others, given.resource(), given, connection);
   if (status != exit_status::ok) return status;
-  // Look for contenders of other libraries first. If that check failed after reserving, the reservation would stay behind.
+  // Check for contenders of other libraries before reserving, so that a failed check leaves no reservation behind.
   const auto alone = check_for_rivals(with, given, holder_place::queue, wait);
   const auto token = alone ? await_reservation(mutex(with, exclusive_lock(given)), given, wait) : alone.error();
   if (token) return print_after_change(fmt::format("{}\n", *token), "the lock is reserved");

@@ -12,9 +12,9 @@ enum class holder_place {
   claim,   ///< At the path itself, which therefore has no other users.
 };
 
-/// Looks for a live contender of another library on the same path. The recipe does not wait for a znode whose name matches
-/// none of its patterns, so that contender could hold the lock at the same time. Call this function after acquiring. It does
-/// not check whether a semaphore and a lock share the path, because the recipes detect that themselves.
+/// Looks for a live contender of another library on the same path. If its znode's name matches none of the recipe's patterns,
+/// the recipe ignores it, and both could hold the lock at once. Call this function after acquiring. The recipes themselves
+/// detect a semaphore and a lock that share a path.
 ///
 /// @par Errors  invalid_state, with a detail for the user, if there is such a contender. Also the errors of requests.
 [[nodiscard]] result<void> check_for_rivals(operations on, const contender_options& own, holder_place place,

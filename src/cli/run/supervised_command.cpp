@@ -37,7 +37,7 @@ void supervised_command::start(run_terms terms) {
   terms_ = std::move(terms);
   running_ = true;
   warned_ = terminating_ = lost_ = false;
-  // Under a lease that has ended already, the supervisor starts nothing and reports the end of the run.
+  // If the lease has already ended, the supervisor does not start the command, and reports that the run is over.
   const auto lease_end = terms_.lease != nullptr ? terms_.lease->valid_until() : no_deadline;
   announced_ = std::min(lease_end.value_or(boot_clock::now()), terms_.kill_at);
   supervisor_.run(announced_, kill_settings(), terms_.environment);

@@ -21,7 +21,7 @@ class lease_watch {
   [[nodiscard]] std::optional<time_point> valid_until();
   [[nodiscard]] bool at_risk() const { return grant_.at_risk().stop_requested(); }
 
-  /// If it is set, valid_until() calls it before it returns a new value.
+  /// An optional callback. valid_until() calls it whenever the end of the lease has changed.
   std::function<void(time_point before, time_point now)> on_change;
   time_point known_end = no_deadline;  ///< The last value of valid_until().
 
@@ -56,8 +56,8 @@ struct run_terms {
 
 /// Runs a command under a grant, one run at a time. Every process that the tool starts for the user runs in this way.
 ///
-/// The safety rule is follow_lease(): the supervisor always knows when the lease ends, so that it sends SIGKILL in time
-/// whatever happens to the tool. The command gets SIGTERM when the lease is at risk, and SIGKILL when it is lost.
+/// follow_lease() keeps the supervisor process informed of the lease's end, so that the supervisor sends SIGKILL in time even
+/// if the tool hangs or dies. The command gets SIGTERM when the lease is at risk, and SIGKILL when the lease is lost.
 class supervised_command {
  public:
   /// What the loop has to react to.
@@ -73,7 +73,7 @@ class supervised_command {
   void start(run_terms terms);
   /// Passes the state of the lease on to the supervisor. Call it after every wake-up, and at least every 100 ms.
   void follow_lease();
-  /// Sends SIGTERM, and has SIGKILL follow after `grace` or before the lease ends. Further calls have no effect.
+  /// Sends SIGTERM. SIGKILL follows after `grace`, or earlier if the lease is about to end. Further calls have no effect.
   void terminate(time_limit grace);
   /// Sends SIGKILL.
   void kill();
@@ -96,7 +96,7 @@ class supervised_command {
   [[nodiscard]] int fd() const noexcept { return vanished_ ? -1 : supervisor_.fd(); }
 
  private:
-  /// What the user was last told about the resource while processes survive SIGKILL.
+  /// Whether processes have survived SIGKILL, and if so, whether the last warning said that the resource is held or lost.
   enum class survivors { none, resource_held, resource_lost };
 
   [[nodiscard]] kill_policy::settings kill_settings() const;

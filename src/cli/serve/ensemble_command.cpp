@@ -101,7 +101,7 @@ int init(const ensemble_request& asked) {
     if (port + last > 65535)
       return usage(fmt::format("{} ports starting at {} would go past 65535", asked.members, port), "ensemble");
   }
-  // Without --zookeeper, the files can be written on a host that has no Java.
+  // Read the ZooKeeper version only if --zookeeper is given, so that `init` also works on a host without Java.
   const auto installation = testing::apache_installation::find(asked.installation);
   const auto version = asked.installation.empty() ? result<std::string>(std::string())
                        : installation             ? installation->version()

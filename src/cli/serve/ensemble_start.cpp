@@ -122,8 +122,8 @@ std::string problem_with_files_of(const ensemble_member& one) {
   return problem.empty() && !data.empty() ? apache_problem_with_myid(data / "myid") : problem;
 }
 
-/// One run of `zkr ensemble start`, with its deadline. Other processes may start and stop members meanwhile, and a
-/// killed member may take a moment to exit. So it polls the state of all members in each round.
+/// One run of `zkr ensemble start`, with its deadline. Each round polls the state of all members again, because other processes
+/// may start and stop members, and because a killed member may take a moment to exit.
 class starter {
  public:
   starter(const members_list& members, const member_query& query, std::size_t only, const std::string& folder,
@@ -180,7 +180,7 @@ class starter {
   }
   [[nodiscard]] std::size_t majority() const { return members_.front().voters() / 2 + 1; }
 
-  /// Whether the voters have a leader, or can elect one during this start, without those that lack their logs.
+  /// Whether the voters have a leader, or can elect one during this start. Stopped voters that lack their logs do not count.
   [[nodiscard]] bool others_can_elect() const {
     // A server without data counts only if no voter has data, as in a new ensemble. Otherwise such servers could elect a
     // leader that lacks the committed writes in the missing logs.
@@ -193,7 +193,7 @@ class starter {
     return here >= majority() || reaches_quorum(remote_voters(), majority() - here);
   }
 
-  /// Says why the voter must not start, because the ensemble could lose committed writes. Returns "" if it may.
+  /// Returns an error message if starting the voter `one` could make the ensemble lose committed writes, and otherwise "".
   [[nodiscard]] std::string problem_with_data_of(const ensemble_member& one) const {
     const std::string data = one.config().value("dataDir");
     // Reject --new if all voters have their data. If the option stayed in a start script, a server that later loses its disk
@@ -294,8 +294,7 @@ class starter {
     return members_.front().remote_voters();
   }
 
-  /// Whether all running servers are serving. If no quorum can be reached, none can serve, so it is enough that they
-  /// respond.
+  /// Whether the start is complete. With a quorum, all running servers must be serving. Without one, they only have to respond.
   [[nodiscard]] bool are_up(const std::vector<member_status>& answers) {
     const auto running = of_running(answers);
     const auto together = testing::judge(running);
@@ -310,7 +309,7 @@ class starter {
     return !expects_service_ || (only_leader_is_silent && leads_here());
   }
 
-  /// Whether a server on this host listens on its quorum port. With leaderServes=no, a leader does not report its role.
+  /// Whether the leader is on this host, judging by its open quorum port. With leaderServes=no, a leader hides its role.
   [[nodiscard]] bool leads_here() const {
     auto local = members_.front().config().quorum.servers;
     std::erase_if(local, [this](const auto& one) {

@@ -23,8 +23,8 @@ class member_query {
   /// Queries all servers at once, and returns their statuses in the order of the members.
   [[nodiscard]] std::vector<testing::member_status> ask() const;
 
-  /// Opens a session on the server with this index in the members, and sends a write barrier. Each server that is serving
-  /// then logs a transaction. Errors do not matter, because a server logs a session before it checks any credentials.
+  /// Makes every serving server log a transaction, by opening a session on member `index` and sending a write that changes
+  /// nothing. Errors are ignored, because a server logs a new session before it checks any credentials.
   void cause_transaction(std::size_t index, duration timeout) const;
 
  private:
@@ -37,21 +37,21 @@ class member_query {
 /// Whether one of these servers listens on its quorum port, as only a leader does.
 [[nodiscard]] bool has_leader(const std::vector<detail::published_server>& servers);
 
-/// Whether a quorum can be reached from this host: one of the `remote` voters leads, or `needed` of them are running.
-/// Their client ports are unknown, so it connects to their other ports.
+/// Whether one of the `remote` voters is the leader, or at least `needed` of them are running. The function connects to their
+/// quorum and election ports, because their client ports are unknown.
 [[nodiscard]] bool reaches_quorum(const std::vector<detail::published_server>& remote, std::size_t needed);
 
 /// Starts the members in `folder`, those with data first. If a quorum can be reached, it waits until all running
 /// members are serving. It recreates the directory of a member if that is missing.
 ///
-/// Members without data never form a quorum while others have data, and never decide an election that the members with
-/// data can decide. Otherwise they might elect a leader that lacks committed writes, and the other members would
-/// discard those writes. If there are voters on other hosts, a member without data does not vote at all; see
+/// Members without data must not elect a leader that lacks committed writes, because the other members would discard those
+/// writes. So they never form a quorum on their own while another member has data, and they start only after the election if
+/// the members with data are a quorum. If there are voters on other hosts, a member without data does not vote at all. See
 /// `ensemble_member::needs_data_to_vote`.
 ///
 /// A voter with a snapshot and no transaction log starts only when the other voters have a leader, from which it copies the data.
 ///
-/// @param only  the number of the one that is meant; 0: all.
+/// @param only  The number of the member to start, or 0 for all members.
 /// @param installation  The value of --zookeeper, or empty.
 /// @param is_new  The user says that the ensemble is new or restored, so members without data or without logs may vote.
 /// @return      the exit status; standard error says what went wrong.

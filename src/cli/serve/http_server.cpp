@@ -105,7 +105,7 @@ class threaded_server final : public http_server {
     for (const addrinfo* one = found; one != nullptr && !daemon_; one = one->ai_next) {
       unsigned flags = MHD_USE_THREAD_PER_CONNECTION | MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC;
       if (one->ai_family == AF_INET6) flags |= MHD_USE_DUAL_STACK;
-      // Version 1.0 is stricter than 0.9 by default. For example, it rejects a request without the header Host.
+      // Turn off strict parsing, which libmicrohttpd has by default since 1.0. It would reject a request without a Host header.
       daemon_.reset(MHD_start_daemon(
           flags, static_cast<std::uint16_t>(port), nullptr, nullptr, &on_request, this, MHD_OPTION_SOCK_ADDR,
           one->ai_addr, MHD_OPTION_NOTIFY_COMPLETED, &on_completed, nullptr, MHD_OPTION_CONNECTION_LIMIT,

@@ -15,13 +15,13 @@ class member_releases {
   /// @param named  The value of --zookeeper. If it is not empty, it overrides each member's file.
   explicit member_releases(std::string named) : named_(std::move(named)) {}
 
-  /// Checks that the member can run its installation, and changes nothing. A member without the file `installation`
-  /// uses that of the others. An ensemble with several voters may not run a release that loses writes unless the user
-  /// has chosen it.
+  /// Checks that the member's ZooKeeper installation is usable, and changes nothing. A member without the file `installation`
+  /// uses the installation of another member. With several voters, a release that can lose writes is rejected unless the user
+  /// has chosen that release.
   [[nodiscard]] result<void> check(const testing::ensemble_member& one,
                                    const std::vector<testing::ensemble_member>& all);
-  /// Starts the member and writes its two files. It warns on standard error of a downgrade, and of a release that
-  /// loses writes.
+  /// Starts the member, and writes its files `installation` and `last-version`. Warns on standard error of a downgrade, and of
+  /// a release that can lose writes.
   [[nodiscard]] result<void> start(const testing::ensemble_member& one,
                                    const std::vector<testing::ensemble_member>& all);
 

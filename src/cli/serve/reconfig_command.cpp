@@ -120,8 +120,8 @@ result<std::string> read_ensemble_config(operations& client) {
   return found->data;
 }
 
-/// Replaces the whole configuration if it still has this version. Unlike an incremental change, this also accepts
-/// servers without a plaintext client port.
+/// Replaces the whole configuration, provided that its current version is `version`. An incremental change is not used, because
+/// it does not accept servers without a plaintext client port.
 result<void> send_reconfig(const operations& client, const std::string& members, std::uint64_t version) {
   return detail::blocking<void>(
       client, "reconfig", [&](const auto& core, handler<void> done, const detail::delivery& to) {
@@ -172,7 +172,7 @@ serving_voters find_serving_voters(const connection_settings& with, const detail
   return serving;
 }
 
-/// Removes the servers from `serving` that get another quorum address, election port or client port.
+/// Returns `serving` without the servers whose quorum address, election port or client port changes in `next`.
 serving_voters without_moved(serving_voters serving, const detail::published_config& current,
                              const detail::published_config& next) {
   for (const auto& after : next.servers) {
@@ -214,8 +214,8 @@ std::string address_problem(const detail::published_config& next, const serving_
         !client && found != serving.end() && !found->second.addresses.empty()) {
       client = {found->second.addresses.front(), found->second.port};
     }
-    // Check the client port only if it is on the same host as the quorum port, because each server can have its own loopback
-    // address.
+    // Skip a client address whose host differs from that of the quorum address. It may be a loopback address, which servers on
+    // different hosts can all use.
     if (client && hosts.same(client->host, one.quorum.host)) addresses.push_back(*client);
     for (const auto& address : addresses) {
       for (const auto& [id, other] : taken) {
@@ -267,8 +267,8 @@ int apply_reconfig(operations& client, const server_lines& lines, std::uint64_t 
   return reject_reconfig("the reply was lost, and the change may still be applied; check with zkr reconfig");
 }
 
-/// Adds the current client address to each replaced line that has none. Apache removes clientPort from zoo.cfg once the
-/// server.N line has that port, so the server would otherwise have no client port.
+/// If a new server.N line lacks the client address that the old line had, copies that address into the new line. The server
+/// would otherwise have no client port, because Apache has removed clientPort from its zoo.cfg.
 void keep_client_addresses(server_lines& added, const server_lines& kept, const detail::published_config& current,
                            const host_matcher& hosts) {
   const auto changed = detail::read_published_config(config_text_of(added));

@@ -45,8 +45,8 @@ int usage(std::string_view problem) {
   return exit_with(exit_status::usage, "{}; see zkr server --help", printable(problem));
 }
 
-/// Returns false, and prints why, if the server may not create its data directories and one is missing. That usually means
-/// that a disk is not mounted, and the server would serve an empty tree.
+/// Returns false, and prints why, if a data directory is missing and the settings forbid creating it. A missing directory
+/// usually means that a disk is not mounted, and the server would serve an empty tree.
 bool has_its_folders(const backend::server_settings& asked) {
   if (asked.make_folders || asked.server.data_dir.empty()) return true;
   const auto files = backend::make_posix_file_system();
@@ -55,8 +55,8 @@ bool has_its_folders(const backend::server_settings& asked) {
   return found.has_value();
 }
 
-/// The server reads its TLS files only when a client connects, and again when they change. It starts even if they are
-/// unusable, because another program may still be about to write them.
+/// Warns at startup, because the server itself reads its TLS files only when a client connects or the files change. Unusable
+/// files are not an error, because another program may be about to write them.
 void warn_of_unusable_tls_files(const tls_options& files, log_level log_from) {
   const auto check = find_in_module("zkr_tls.so", "zkr_check_server_files");
   std::string problem;
@@ -65,8 +65,8 @@ void warn_of_unusable_tls_files(const tls_options& files, log_level log_from) {
       .write(log_level::warning, "tls_files_unusable", {{"reason", problem}});
 }
 
-/// Calls `reload` for each SIGHUP that a process sends, and returns the first other signal. The kernel sends SIGHUP when
-/// the terminal is closed. That stops the server, unless it was started with SIGHUP ignored, as by nohup.
+/// Waits for a signal that stops the server, and returns it. A SIGHUP from another process only calls `reload`. A SIGHUP from
+/// the kernel means that the terminal was closed, and stops the server unless SIGHUP was ignored at startup, as under nohup.
 int wait_for_stop_signal(const sigset_t& awaited, const std::function<void()>& reload) {
   struct sigaction inherited {};
   sigaction(SIGHUP, nullptr, &inherited);
@@ -134,7 +134,7 @@ int serve(const backend::configuration& from, const server_request& asked) {
   if (!started->failure())
     log.write(log_level::info, "signal", {{"name", fmt::format("SIG{}", stop_signal_name(signal))}});
   faults->state.reset();
-  // The server stops first, because that interrupts a restore that is waiting for leases.
+  // Stop the server before the admin port. That interrupts a restore request that is still waiting for leases to expire.
   started->stop();
   admin->state.reset();
   return started->failure() ? exit_status::failure : exit_status::ok;
@@ -208,7 +208,7 @@ class setting_options {
 
 constexpr int largest = 0x7fff'ffff;
 
-/// Returns a message if an option suggests a protection that the server would not have.
+/// Returns an error message if a security option would have no effect on the server, such as the client option --tls.
 std::string problem_with_options(const command_line& line, const CLI::App& command) {
   const auto has = [&command](const char* option) { return command.count(option) != 0; };
   for (const char* option : {"--tls", "--cacert", "--cert", "--key"}) {

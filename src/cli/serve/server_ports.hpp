@@ -15,9 +15,9 @@ struct server_port {
   std::string announcement;     ///< The line that tells the user where the port is.
 };
 
-/// Serves the commands of Apache's AdminServer, and metrics. As with Apache, any caller may read everything but znodes' data,
-/// and reset counters. While `requires_sasl` returns true, the commands that name znodes or sessions need the same
-/// authorization as a snapshot. `configuration` is the reply to the command initial_configuration.
+/// Serves metrics and the commands of Apache's AdminServer. As with Apache, any caller may reset counters, and may read
+/// everything except the data of znodes. While `requires_sasl` returns true, the commands that list znodes or sessions need the
+/// same authorization as the command snapshot. `configuration` is the reply to the command initial_configuration.
 [[nodiscard]] result<server_port> open_admin_port(server& of, const backend::admin_settings& where,
                                                   std::string configuration, std::function<bool()> requires_sasl);
 /// Lets tests inject faults, on a free port of 127.0.0.1. Every request needs a random token. See docs/client/testing.md.

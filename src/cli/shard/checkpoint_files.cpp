@@ -81,7 +81,7 @@ result<void> checkpoint_files::maintain() {
   }
   read_renames();
   if (boot_clock::now() < next_touch_) return {};
-  // Touch the files once a minute, because some cleaners of the temporary directory ignore its lock and delete files by age.
+  // Touch the files once a minute, because some programs that clean /tmp ignore the directory's lock and delete old files.
   next_touch_ = boot_clock::now() + std::chrono::minutes(1);
   ::futimens(lock_.get(), nullptr);
   for (std::filesystem::directory_iterator file(directory_, ignored), end; file != end; file.increment(ignored)) {
@@ -98,7 +98,7 @@ void checkpoint_files::read_renames() {
       std::memcpy(&event, next, sizeof event);
       const auto path = directory_ + '/' + (event.len != 0 ? next + sizeof event : "");
       next += sizeof event + event.len;
-      if ((event.mask & IN_Q_OVERFLOW) != 0) renamed_.clear();  // a write in place may be among the lost events
+      if ((event.mask & IN_Q_OVERFLOW) != 0) renamed_.clear();  // a lost event may have reported an in-place write
       renamed_.erase(path);
       rewritten_.erase(path);
       if ((event.mask & IN_MOVED_TO) != 0) renamed_.insert(path);

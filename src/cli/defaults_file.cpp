@@ -69,7 +69,7 @@ class defaults_reader final : public CLI::ConfigINI {
       for (const std::string& value : *values) hide_secrets_of(value);
       if (*command != &app_ && !(*command)->parsed()) continue;
       if (*command == &app_ && option.check_lname("servers") && inherits_servers()) continue;
-      // Drop the line if the parser could only report it as a conflict with another option.
+      // Skip a line that has no effect or that the command line overrides. The parser could report it as a conflict.
       if (is_switched_off(option, *values) || is_overridden(option)) continue;
       CLI::ConfigItem& item = chosen[&option];
       item.parents = entry.section;
@@ -97,8 +97,8 @@ class defaults_reader final : public CLI::ConfigINI {
            std::find(given.begin(), given.end(), app_.get_config_ptr()) == given.end();
   }
 
-  /// Whether a line only turns off a flag that is off anyway. This is not so for a flag with an environment variable,
-  /// because the line overrides the variable.
+  /// Whether a line only turns off a flag that is off anyway. Returns false for a flag that has an environment variable,
+  /// because the variable may have turned the flag on.
   static bool is_switched_off(const CLI::Option& option, const std::vector<std::string>& values) {
     constexpr std::array<std::string_view, 4> off{"false", "off", "no", "0"};
     return option.get_items_expected_max() == 0 && option.get_envname().empty() &&
@@ -108,8 +108,8 @@ class defaults_reader final : public CLI::ConfigINI {
   /// Whether an option on the command line excludes `option`, so that the default for `option` is dropped. While the parser
   /// reads the file, only the options from the command line have a count().
   static bool is_overridden(const CLI::Option& option) {
-    // The defaults for these options are never dropped, so the parser reports the conflict. Without such a default, the command
-    // would make a write that the file forbids, or would use a different recipe than the other processes on its path.
+    // Never drop the defaults for these options, and let the parser report the conflict instead. Without its default, a command
+    // could make a write that the file forbids, or use a different recipe than the other processes on the same path.
     constexpr std::array binding{"claim",   "dry-run", "observe", "own-pattern",
                                  "permits", "service", "shared",  "version"};
     return std::ranges::none_of(binding, [&option](const char* name) { return option.check_lname(name); }) &&

@@ -37,7 +37,7 @@ std::string help_row(const std::string& name, const std::string& description, st
   return fill_lines("  ", name, 4, columns) + fill_lines(std::string(column, ' '), description, column, columns);
 }
 
-/// Each row has a title, the commands whose help has that title, and the options below it.
+/// The option sections of --help. Each row has a section's title, the commands that have the section, and its options.
 constexpr auto option_topics = std::to_array<std::array<std::string_view, 3>>({
     {"Waiting for the lock", "lock reserve", "try wait conflict-exit-code"},
     {"Scheduled jobs", "lock cron",
@@ -112,7 +112,7 @@ std::vector<command_group> command_groups(const CLI::App& app) {
   std::vector<command_group> groups;
   for (const auto& [title, names] : tasks) {
     command_group group{title, {}};
-    for (const auto& name : names) {  // the tool declares only as many commands as it needs
+    for (const auto& name : names) {  // a command may be missing, because the tool declares only those that it needs
       if (const auto* command = find_command(app, name)) group.commands.push_back(command);
     }
     if (!group.commands.empty()) groups.push_back(std::move(group));

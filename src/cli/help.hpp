@@ -17,8 +17,8 @@ struct command_group {
 /// Returns the commands directly below `app`. Those of the tool itself are grouped by task.
 [[nodiscard]] std::vector<command_group> command_groups(const CLI::App& app);
 
-/// Returns the names of an option, or the placeholder of a positional argument. A placeholder that the parser does not
-/// accept as a name, such as KEY=VALUE, is the argument's `option_text`.
+/// Returns the names of an option, or the placeholder of a positional argument. The placeholder comes from `option_text` if
+/// that is set, because CLI11 does not accept a name such as KEY=VALUE.
 [[nodiscard]] std::string display_name(const CLI::Option& option);
 
 /// Returns the part of a usage line that follows the command's name, such as "[OPTIONS] PATH".
@@ -40,8 +40,8 @@ struct option_group {
 [[nodiscard]] std::string value_name(const CLI::Option& option);
 [[nodiscard]] std::string explanation_of(const CLI::Option& option, help_form form);
 
-/// Returns the lines that follow "Examples:" in the command's footer. The text before that title is the command's notes. A
-/// subcommand without examples gets those lines of its parent's examples that name the subcommand.
+/// Returns the lines that follow "Examples:" in the command's footer. If a subcommand has no examples of its own, returns the
+/// parent's example lines that mention the subcommand.
 [[nodiscard]] std::string examples_of(const CLI::App& command);
 [[nodiscard]] std::string notes_of(const CLI::App& command, help_form form);
 

@@ -64,9 +64,9 @@ std::string options_with_values(const std::vector<known_command>& commands) {
 
 // ---- shells ---------------------------------------------------------------------------------------------------------
 
-// The scripts for bash and zsh contain a table. The key 'COMMAND-' maps to the words that may follow that command, '-'
-// to the global options, '+' to the tool's commands, and 'COMMAND OPTION=' to the values of that option.
-// Znode paths come from the server that the command itself would use, with a timeout of one second.
+// The scripts for bash and zsh look up completions in a table with four kinds of keys. '-' maps to the global options, '+' to
+// the commands, 'COMMAND-' to the words that may follow COMMAND, and 'COMMAND OPTION=' to the option's values. To complete a
+// znode path, the scripts query the server that the command would use, with a timeout of one second.
 
 constexpr const char* for_bash = R"bash(# bash completion for zkr
 _zkr() {

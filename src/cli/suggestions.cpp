@@ -16,7 +16,7 @@ namespace zkr::cli {
 namespace {
 
 struct zkcli_word {
-  std::string_view command;  ///< Our command after which the word is typed. It is empty for the tool itself.
+  std::string_view command;  ///< The zkr command that precedes the word, or "" if the word directly follows `zkr`.
   std::string_view word;
   std::string_view advice;
 };
@@ -98,7 +98,7 @@ std::string did_you_mean(const std::set<std::string>& names) {
   return names.empty() ? "" : fmt::format(" (did you mean '{}'?)", fmt::join(names, "' or '"));
 }
 
-/// Returns the nearest names, each after `prefix`. An abbreviation counts as two mistakes.
+/// Returns the names that are most similar to `typed`, with `prefix` prepended. An abbreviation counts as two typing mistakes.
 std::set<std::string> nearest_names(std::string_view typed, const std::vector<std::string>& names,
                                     const std::string& prefix) {
   const std::string word = detail::ascii_lower(typed);

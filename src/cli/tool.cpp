@@ -24,8 +24,8 @@
 namespace zkr::cli {
 namespace {
 
-// Hide secrets in COMMAND's arguments too, because COMMAND may run another zkr. A password can contain any character, so it
-// extends to the end of the argument.
+// COMMAND's arguments are overwritten too, because COMMAND may run another zkr. A password can contain any character, so the
+// function overwrites the whole rest of an argument.
 /// Overwrites the credentials in the arguments of this process, which every user of the host can read with ps. Call it
 /// after copying the arguments, and before forking.
 void erase_credentials_from_title(int argc, char** argv) noexcept {
@@ -76,8 +76,8 @@ void add_common_options(CLI::App& app, connection_settings& with) {
   add_identity_options(app, with);
 }
 
-/// Lets global options follow a command for the lifetime of this object. Keep the object only during parsing, because
-/// CLI11 2.6.2 meanwhile also lists the global options as options of every command.
+/// While this object exists, the parser accepts global options after a subcommand. Destroy the object right after parsing,
+/// because in this mode CLI11 2.6.2 also lists the global options as options of every subcommand.
 class fallthrough_scope {
  public:
   explicit fallthrough_scope(CLI::App& app) : app_(app) { set(app_, true); }
@@ -162,8 +162,7 @@ int run_tool(int argc, char** argv) {
   add_defaults_file(app, problem_with_defaults);
   const std::size_t index = command_index(app, arguments);
   const bool has_command = index < arguments.size();
-  // Commands are declared only until the chosen one is among them. Declaring all of them takes a fifth of a server's
-  // startup time.
+  // Stop declaring subcommands once the chosen one is declared. Declaring all would take a fifth of the server's startup time.
   const bool needs_all = !has_command || may_read_defaults(arguments);
   for (auto* declare : command_adders()) {
     declare(app, line);

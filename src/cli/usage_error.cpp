@@ -40,7 +40,7 @@ std::optional<int> reject_help_after_program(const CLI::App& app, const std::vec
   if (help == typed.end()) return std::nullopt;
   for (const CLI::Option* option : chosen.get_options()) {
     const bool may_begin_command = option->get_positional() && wrapped_command_of(chosen) != wrapped_command::none;
-    // Users append --help to a complete line, whereas -h is more likely an option of the unquoted command.
+    // After the value of an option such as --exec, --help is probably meant for zkr, but -h for the unquoted command.
     if (!may_begin_command && (!takes_shell_command(*option) || *help == "--help")) continue;
     for (const std::string& word : option->results()) {
       if (std::find(typed.begin(), help, word) == help || !is_runnable(word)) continue;

@@ -8,7 +8,7 @@
 
 #include "cli/arguments.hpp"
 
-// Explains why the parser rejects a command line. Its own messages often name a consequence of the mistake.
+// Explains why a command line was rejected. The parser's own messages often name only a consequence of the user's mistake.
 namespace zkr::cli {
 
 /// Whether the value of this option is a line for /bin/sh.

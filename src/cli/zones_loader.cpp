@@ -1,5 +1,5 @@
-// Replaces the static library's load_time_zone() in the tool. Linking cctz would make every command load it at its start,
-// together with the shared C++ library.
+// The tool's own load_time_zone(), which replaces the static library's and loads cctz on demand. If the tool linked cctz, every
+// command would load cctz and the shared C++ library at startup.
 
 #include "cli/common/module.hpp"
 #include "recipes/scheduled_job/time_zone.hpp"

@@ -16,7 +16,7 @@ class checkpoint_files {
   /// What collect() has done with a file.
   enum class fate { unchanged, sent, dropped };
 
-  /// With `store_within`, store_if_renamed() stores checkpoints.
+  /// @param store_within  If it is set, store_if_renamed() stores checkpoints, and each is sent within this time.
   explicit checkpoint_files(std::optional<duration> store_within) : store_within_(store_within) {}
 
   /// Creates the directory. @par Errors  io_error.

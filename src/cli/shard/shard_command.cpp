@@ -29,9 +29,9 @@ namespace {
 
 /// The settings of `zkr shard`.
 struct shard_settings {
-  /// The tool enforces `drain_timeout` itself, so that the library never releases a partition whose command still runs.
+  /// The tool enforces `group.drain_timeout` itself. The library might release a partition whose command is still running.
   partition_group_options group;
-  std::optional<duration> restart_grace;  ///< If it is set, a signal leaves the partitions reserved for this long.
+  std::optional<duration> restart_grace;  ///< After a stop signal, the partitions stay reserved for this long.
   std::optional<duration> warn_before;
   std::optional<duration> checkpoint_every;
   bool restart = false;  ///< Whether to rerun a command that has exited by itself.
@@ -114,13 +114,13 @@ class shard_loop final : public command_loop {
   }
 
   void on_background_error(const error& problem) override {
-    // With this error, the library reports that it cannot get a lease under these settings, and has left the group.
+    // invalid_argument means that the library cannot get a lease with these settings, and has already left the group.
     if (problem.code() == errc::invalid_argument) {
       is_member_ = false;
       if (!leaving_) leave(print_error(problem));
       return;
     }
-    // on_unconfirmed() reports a lost checkpoint.
+    // Ignore an error about a checkpoint here, because on_unconfirmed() reports a checkpoint that was not stored.
     if (!problem.path().starts_with(settings_.group.path + "/checkpoints/")) command_loop::on_background_error(problem);
   }
 
@@ -206,8 +206,7 @@ class shard_loop final : public command_loop {
     fail_departure();
   }
 
-  /// Turns a successful exit status into a failure, because 0 means that every partition was handed over with its
-  /// checkpoint.
+  /// Makes the tool exit with a failure. Exit status 0 would mean that every partition was handed over with its checkpoint.
   void fail_departure() {
     if (leaving_ == exit_status::ok) leaving_ = exit_status::failure;
   }
@@ -270,7 +269,7 @@ class shard_loop final : public command_loop {
   checkpoint_files files_;
   std::optional<partition_group> group_;
   subscription config_watch_;
-  /// While the group is deleted, the time at which the tool gives up unless the group has been recreated.
+  /// If the group has been deleted, the tool exits at this time, unless another process has recreated the group.
   time_point recreated_by_ = no_deadline;
   std::list<partition_job> jobs_;
   std::optional<int> leaving_;  ///< The exit status. It is set as soon as the tool starts to leave.

@@ -97,8 +97,8 @@ class factory_loop {
     bool is_clear = false;
   };
 
-  /// Sends SIGCONT to every stopped reaper. A reaper must keep running, because it resumes its supervisor if that is
-  /// stopped, and a stopped supervisor would let its command outlive the lease.
+  /// Sends SIGCONT to every stopped reaper (the parent process of a supervisor). A stopped supervisor would let its command
+  /// outlive the lease, and only a running reaper resumes such a supervisor.
   void resume_stopped_reapers() const {
     for (signalfd_siginfo info{}; ::read(child_signals_.get(), &info, sizeof info) > 0;) {
     }

@@ -21,7 +21,7 @@ class supervisor_factory {
   /// @par Errors  io_error.
   static result<supervisor_factory> start(const command_spec& command, const std::function<void()>& clean_up);
 
-  /// Starts a supervisor. If the fork fails, the supervisor reports that it has vanished.
+  /// Starts a supervisor. If the fork fails, the returned object's read() reports that the supervisor is gone.
   /// @par Errors  io_error.
   [[nodiscard]] result<supervisor> new_supervisor() const;
 

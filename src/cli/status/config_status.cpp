@@ -16,9 +16,9 @@ result<std::optional<config_status>> read_config_status(client& with, const std:
   const auto index = own->data.empty() ? std::nullopt : recipes::parse_index(own->data);
   auto children = with.children(path);
   if (!children) return std::move(children).error();
-  // Find out whether the store's index has ever been written. Data pieces alone do not show that, because the first
-  // publication creates its pieces before it writes the index. Version 0 does not rule it out either, because a copy of
-  // a store starts at version 0. In that case, the names of the children decide.
+  // Find out whether the store's index was ever written. Data pieces do not prove that, because the first publication creates its
+  // pieces before it writes the index. An empty index at version 0 does not disprove it, because a copied store starts at version
+  // 0. For such an index, shows_publication() decides from the names of the children.
   const bool was_written = own->stat.version != 0 || !own->data.empty() ||
                            (children->stat.version == 0 && recipes::shows_publication(children->names));
   const bool has_pieces = was_written && std::any_of(children->names.begin(), children->names.end(), is_config_piece);

@@ -17,7 +17,7 @@ enum class recipe_level {
 /// Something that an operator should know about a recipe.
 struct recipe_finding {
   recipe_level level = recipe_level::warning;
-  std::string_view code;  ///< Alert rules select by it, so it never changes. docs/reference/formats.md lists the codes.
+  std::string_view code;  ///< A stable name, which alert rules match. docs/reference/formats.md lists the codes.
   std::string about;      ///< The znode that it concerns.
   std::string what;
   std::string advice = {};  ///< What to do. Following it must never let two processes hold one lock.

@@ -34,8 +34,8 @@ std::string describe_record(const job_record& one) {
                      result);
 }
 
-/// If the job was paused so soon after the scheduled time `firing` that no host could attempt that run, returns the
-/// start time of the pause.
+/// Returns the start of a pause that has prevented the run scheduled for `firing`. Such a pause began shortly after `firing`, and
+/// no host has recorded a failed attempt at that run.
 std::optional<job_time> overtaking_pause(const job_runs& runs, job_time firing, duration grace) {
   std::optional<job_time> paused;
   for (const auto& one : runs) {
@@ -55,7 +55,7 @@ std::optional<job_time> next_due(job_runs runs, const job_runs& registrations, c
   if (runs.front().outcome == job_outcome::running && !is_retry) runs.front().exit_status = 0;
   const auto period = schedule.approximate_period();
   if (!period) {
-    // A registration entry also marks earlier firings as done.
+    // A history entry with the outcome `registered` also marks earlier scheduled times as done.
     runs.insert(runs.end(), registrations.begin(), registrations.end());
     const auto closed = recipes::closed_until({.records = runs}, schedule);
     const auto open = closed ? schedule.next_after(*closed) : std::nullopt;
@@ -64,8 +64,8 @@ std::optional<job_time> next_due(job_runs runs, const job_runs& registrations, c
   }
   const auto last = std::find_if(runs.begin(), runs.end(), recipes::closes_firing);
   const auto due = last == runs.end() ? runs.back().started : last->started + *period + *period / 8;
-  // With --once-per, a run starts only when a host calls zkr. If the job was paused at the time of those calls, the run
-  // is due at the hosts' next call, which comes within one period after the job was resumed.
+  // With --once-per, a run starts only when a host calls zkr. If the job was paused when the run became due, those calls did
+  // nothing. The run is then due one period after the job was resumed, because the hosts call zkr again by then.
   std::optional<job_time> resumed;
   for (const auto& one : registrations) {
     if (one.action == job_action::resume) resumed = one.started;
@@ -122,7 +122,7 @@ job_health judge_job(const job_runs& runs, job_time now, duration grace) {
     say(level::unknown, "no run is recorded");
     return health;
   }
-  // An entry with the outcome `registered` is not a run. Except for the oldest one, it only records a new schedule.
+  // A history entry with the outcome `registered` is not a run. Every such entry but the oldest only records a new schedule.
   const auto is_registration = [](const job_record& one) { return one.outcome == job_outcome::registered; };
   job_runs registrations;
   std::copy_if(valid.begin(), valid.end(), std::back_inserter(registrations), is_registration);
@@ -141,7 +141,7 @@ job_health judge_job(const job_runs& runs, job_time now, duration grace) {
       : failed                            ? level::warning
                                           : level::ok,
       describe_record(last));
-  // A job that fails at every firing stays critical while the next firing is being tried.
+  // If the previous scheduled run has failed for good, keep reporting that problem while the next run is being attempted.
   const auto closed = std::find_if(valid.begin(), valid.end(), [](const job_record& one) {
     return one.outcome == job_outcome::succeeded || one.outcome == job_outcome::missed;
   });
@@ -163,8 +163,7 @@ job_health judge_job(const job_runs& runs, job_time now, duration grace) {
     health.paused = pause->started;
     say(level::ok, fmt::format("paused by {} since {}", pause->id, job_time_text(pause->started)));
   }
-  // If the job is paused, a run that was due before the pause still counts as overdue. next_due() makes an exception
-  // for a run that was due only just before the pause.
+  // A pause excuses only the runs that became due after it began. (next_due() also skips a run that was due just before it.)
   const auto excused_after = health.paused.value_or(job_time::max());
   if (!schedule) {
     say(level::unknown, health.schedule.empty() ? "the schedule is unknown until a newer zkr has run the job"
@@ -204,7 +203,7 @@ result<job_status> read_job(client& with, const std::string& path, duration grac
   job_runs dead;
   std::copy_if(job.runs.begin(), job.runs.end(), std::back_inserter(dead),
                [&](const job_record& one) { return !is_hidden && is_dead_run(one, job.lock); });
-  if (!dead.empty()) {  // Read again, because such a run may just have finished normally.
+  if (!dead.empty()) {  // Read the history again, because a run without a lock may just have finished normally.
     auto again = read_runs(with, path, {});
     if (!again) return std::move(again).error();
     job.runs = *std::move(again);

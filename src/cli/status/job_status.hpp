@@ -29,7 +29,7 @@ struct job_health {
   recipe_level state = recipe_level::ok;
   std::string text = {};
   std::string schedule = {};            ///< The schedule that was last used. Empty if only zkr 0.1 has run the job.
-  std::optional<job_record> last = {};  ///< The entry that `text` describes.
+  std::optional<job_record> last = {};  ///< The history entry that `text` describes.
   std::optional<job_time> last_success = {};
   std::optional<job_time> due = {};  ///< When the next run has to start.
   std::optional<job_time> paused = {};

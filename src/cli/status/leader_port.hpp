@@ -21,7 +21,7 @@ struct listen_address {
 class leader_port {
  public:
   [[nodiscard]] result<void> open(const listen_address& at);
-  /// The client must stay valid until the next call. Null means that the process is no candidate.
+  /// `candidate` must stay valid until the next call. Null means that this process is not a candidate in the election.
   void set_candidate(const client* candidate);
   /// An empty grant means that the process does not lead.
   void set_leadership(const grant& leadership) { leadership_.set(leadership); }

@@ -38,7 +38,7 @@ void examine_group_moves(const std::string& path, const partition_map& before, c
                          recipe_findings& found) {
   const auto& now = group.map;
   std::map<std::string, std::vector<int>> kept;  // The partitions that their owner has not released, by owner.
-  // The partitions that wait for a new owner, by that owner's ID (may be empty).
+  // The partitions without an owner, by the ID of the member that should take them ("" if there is none).
   std::map<std::string, std::vector<int>> awaited;
   for (std::size_t i = 0; i < std::min(before.partitions.size(), now.partitions.size()); ++i) {
     const auto& one = now.partitions[i];
@@ -96,8 +96,7 @@ void examine_group_moves(const std::string& path, const partition_map& before, c
   }
 }
 
-/// Returns the paths of the children of `owners` or `members`. It omits the guard znodes (tree_guard) that members keep
-/// there.
+/// Lists a group's directory `owners` or `members` as paths. The tree_guard znodes in `owners` are left out.
 result<std::vector<std::string>> list_group_directory(client& with, const std::string& directory) {
   auto children = with.children(directory);
   if (!children) return std::move(children).error();

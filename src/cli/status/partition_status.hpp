@@ -38,7 +38,7 @@ struct group_status {
 [[nodiscard]] recipe_findings judge_group(const std::string& path, const group_status& group,
                                           const partition_map* earlier, std::int64_t now_ms);
 
-/// Returns each claim as a holder, with its owner's ID as its data, and each member without a claim as a waiter.
+/// Returns a holder for each owned partition, with the owner's ID as its data, and a waiter for each member that owns none.
 [[nodiscard]] result<lock_status> read_group_owners(client& with, const std::string& path);
 
 }  // namespace zkr::cli

@@ -28,7 +28,7 @@ result<std::vector<read_node>> read_queue_directory(client& with, const std::str
   return nodes;
 }
 
-/// When a task was put. Unset if it does not exist, or its stat is hidden.
+/// Returns when a task was added to the queue, or nothing if the task does not exist or its stat is hidden.
 result<std::optional<std::int64_t>> task_time(client& with, const std::string& path, std::int64_t id) {
   const auto task = with.exists(recipes::tasks::layout(path).task(id));
   if (task) return std::optional(task->ctime);

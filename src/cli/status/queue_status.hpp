@@ -37,7 +37,7 @@ struct queue_status {
 [[nodiscard]] result<queue_status> read_queue_status(client& with, const std::string& path);
 [[nodiscard]] recipe_findings judge_queue(const std::string& path, const queue_status& queue, std::int64_t now_ms);
 
-/// Returns each claim as a holder, with its worker's ID and session, and each idle worker as a waiter.
+/// Returns a holder for each claimed task, with its worker's ID and session, and a waiter for each idle worker.
 [[nodiscard]] result<lock_status> read_queue_workers(client& with, const std::string& path);
 
 }  // namespace zkr::cli

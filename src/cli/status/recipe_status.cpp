@@ -15,7 +15,7 @@ namespace {
 
 using recipes::partitions::group_paths;
 
-// Each of these fills in `into`, and returns false if its path is not such a recipe.
+// Each take_*() function fills in `into`. It returns false if `into.path` is not a recipe of that kind.
 
 result<bool> take_group(client& with, recipe_status& into, const recipe_status* earlier) {
   into.recipe = "partition_group";
@@ -44,7 +44,7 @@ result<bool> take_job(client& with, recipe_status& into) {
   into.recipe = "scheduled_job";
   auto job = read_job(with, into.path);
   if (!job && job.error().code() != errc::data_inconsistency) return std::move(job).error();
-  if (!job) {  // Another program's znode may be named *-runs too. Only one with fencing tokens is a damaged history.
+  if (!job) {  // Other programs may have a *-runs znode too. It is a damaged history only if it has fencing tokens.
     const auto history = with.get(into.path + std::string(recipes::job_history_suffix));
     if (history && history->data.find("\"fencing_token\"") != std::string::npos) return std::move(job).error();
   }
@@ -72,9 +72,9 @@ result<bool> take_claim(client& with, recipe_status& into) {
   const auto epoch = with.get(epoch_path);
   if (!epoch) return epoch.error();
   const auto leader = with.exists(into.path);
-  // Either of two signs identifies a claim election. The epoch znode was last written by the transaction that created
-  // the leader's znode. Or guard znodes have been created below the epoch znode, as zkrecipes does for each leader, and
-  // its data equals the number of those guards or its own version.
+  // The path is a claim election if either condition holds:
+  // - One transaction has both written the epoch znode and created the leader's znode.
+  // - The epoch znode has had children (zkrecipes creates one per leader), and its data is their number or its own version.
   const auto guards = next_sequence_number(epoch->stat);
   const bool counts_claims =
       guards > 0 && (epoch->data == std::to_string(guards) || epoch->data == std::to_string(epoch->stat.version));

@@ -22,7 +22,7 @@ inline constexpr std::array<std::string_view, 11> recipe_kinds{
 struct recipe_status {
   std::string path;
   std::string_view recipe;  ///< The recipe's name, which is that of its header file.
-  /// It is empty if the recipe could not be read.
+  /// Holds std::monostate if the recipe could not be read.
   std::variant<std::monostate, lock_status, job_status, queue_status, group_status, config_status> state = {};
   recipe_findings findings = {};
 
@@ -38,7 +38,7 @@ struct recipe_status {
   [[nodiscard]] bool needs_second_look() const;
 };
 
-/// The recipes that a path may be, judging by the names and the stats of the znodes around it.
+/// Which kinds of recipe may be at a path, judging by the names and the stats of the znodes around that path.
 struct recipe_clues {
   bool group = false;
   bool queue = false;

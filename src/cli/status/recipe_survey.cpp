@@ -208,7 +208,6 @@ result<void> read_all_recipes(client& with, const std::map<std::string, recipe_c
   return outcome;
 }
 
-/// Names the znodes that could not be read.
 void name_unread_znodes(const std::map<std::string, error>& unread, recipe_survey& survey) {
   constexpr std::size_t most_named = 20;
   for (std::size_t named = 0; const auto& [path, why] : unread) {

@@ -12,7 +12,7 @@ namespace zkr::cli {
 /// Every recipe in a subtree.
 struct recipe_survey {
   std::vector<recipe_status> recipes = {};  ///< The worst first, and then by path.
-  recipe_findings findings = {};            ///< Those that concern no recipe, such as znodes that may not be read.
+  recipe_findings findings = {};            ///< Findings outside any recipe, such as unreadable znodes.
   std::size_t znodes = 0;                   ///< How many the search has visited.
   std::map<std::string, error> unread = {};
   std::map<std::string, std::size_t> ephemeral_children = {};  ///< Includes parents that are not a known recipe.

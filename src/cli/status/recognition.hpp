@@ -18,8 +18,7 @@ using recipes::znode_action;
 /// Returns advice on how to share a lock's queue with another client's contenders. `pattern` is the name pattern that
 /// stranger_pattern() has derived from their znodes.
 [[nodiscard]] std::string stranger_advice(const std::string& pattern);
-/// If this process runs inside the COMMAND of one or more zkr processes, such as `zkr lock`, returns the znodes that
-/// they hold.
+/// Returns the znodes held by the zkr processes, such as `zkr lock`, that run this process as (a part of) their COMMAND.
 [[nodiscard]] std::vector<std::string> enclosing_holders();
 
 /// Checks whether a running process relies on a znode. It reads each znode and each list of children once, and changes
@@ -32,9 +31,9 @@ class in_use_check {
   in_use_check(const in_use_check&) = delete;
   in_use_check& operator=(const in_use_check&) = delete;
 
-  /// Fails if a running process relies on the znode; see recipes::use_query for the parameters. As an exception, a
-  /// process that runs inside the COMMAND of a zkr holder may delete that holder's whole recipe.
-  /// @par Errors  invalid_state: the detail says who relies on the znode, and names a way out. Also the errors of requests.
+  /// Fails if a running process relies on the znode; see recipes::use_query for the parameters. There is one exception: the
+  /// COMMAND of `zkr lock` or a similar command may delete the whole recipe in which that zkr process is the holder.
+  /// @par Errors  invalid_state: the detail says who relies on the znode, and what to do. Also the errors of requests.
   [[nodiscard]] result<void> check(znode_action action, std::string_view path, const stat_t& stat,
                                    std::string_view tree = {});
   /// Registers an ephemeral znode, so that check() need not list its parent. Register all ephemeral children of a parent, or
@@ -42,8 +41,8 @@ class in_use_check {
   void add_ephemeral(std::string_view path);
   /// See znode_facts::get.
   [[nodiscard]] const node* get(const std::string& path);
-  /// Returns the version at which check() has found this znode to be an expired reservation, or else `any_version`. A renewal
-  /// raises that version.
+  /// If check() has found this znode to be an expired lock reservation, returns the znode's version at that time. Otherwise
+  /// returns `any_version`. Renewing a reservation raises its version.
   [[nodiscard]] std::int32_t expired_version(const std::string& path) const;
   /// The first error of a request.
   [[nodiscard]] const result<void>& status() const noexcept { return status_; }

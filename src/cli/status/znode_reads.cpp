@@ -10,7 +10,7 @@
 namespace zkr::cli {
 namespace {
 
-/// Returns what can be known of a znode that may not be read, if `unreadable` includes it. Otherwise returns `why`.
+/// Handles a read that has failed with `why`. For no_auth with if_private::include, returns the znode without its data.
 result<read_node> read_hidden(client& with, const std::string& path, const error& why, const call_options& wait,
                               if_private unreadable) {
   if (why.code() != errc::no_auth || unreadable == if_private::fail) return why;

@@ -57,7 +57,7 @@ bool signal_child(pid_t pid, int signal) noexcept {
   return true;
 }
 
-/// Names the children of a process. The answer may be out of date, so the caller has to verify it.
+/// Lists the children of a process. The list may be out of date, so the caller has to verify each entry.
 class child_index {
  public:
   explicit child_index(child_lookup lookup) : lookup_(lookup) {
@@ -89,8 +89,8 @@ std::vector<process_info> walk_descendants(child_index& index) {
   const auto add_children = [&](const process_info& parent) {
     for (const pid_t pid : index.children_of(parent.pid)) {
       auto child = read_process(pid);
-      // The child names its parent only by PID. So check afterwards that the parent still exists, which shows that the
-      // PID had not passed to an unrelated process.
+      // /proc identifies the child's parent only by PID. If `parent` still exists after that read, the PID really meant `parent`,
+      // and not an unrelated process that has reused the PID.
       const bool ours = child && (child->parent == self || (child->parent == parent.pid && still_exists(parent)));
       if (ours && seen.insert(pid).second) found.push_back(*std::move(child));
     }

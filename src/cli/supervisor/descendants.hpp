@@ -38,8 +38,8 @@ void signal_process(const process_info& process, int signal);
 /// Sends SIGKILL to every descendant that it finds. Reap children and call it again until `has_children()` is false.
 void kill_descendants(child_lookup lookup);
 
-/// Whether this process has a child, running or not yet reaped. A subreaper without children has no descendants, so
-/// this check is exact where a list is not.
+/// Whether this process has a child, running or not yet reaped. A subreaper without children has no descendants. Unlike
+/// list_descendants(), this check cannot miss a process.
 [[nodiscard]] bool has_children() noexcept;
 
 /// Whether a child that was not yet reaped is in this process group. If so, the group's ID has not been reused.

@@ -30,11 +30,11 @@ class kill_policy {
     duration give_up = std::chrono::seconds(1);
     /// The time that leftovers have before SIGTERM, if the command has exited by itself.
     duration leftover_wait = duration::zero();
-    /// Replaces `leftover_grace` if the command was asked to exit, but was given no deadline.
+    /// Replaces `leftover_grace` if a forwarded signal has asked the command to exit, which sets no deadline.
     duration shutdown_grace = std::chrono::seconds(10);
-    /// How long the non-daemon descendants of a command may run after it has exited with status 0. With zero, they are
-    /// treated like all other leftovers. Any other value is raised to at least `leftover_wait`. For the remaining
-    /// daemons, `leftover_wait` begins when the last non-daemon has exited.
+    /// After the command has exited with status 0, its descendants that are not daemons may run for this long, or for
+    /// `leftover_wait` if that is longer. When they have exited, the daemons get `leftover_wait`. Zero turns this rule off, so
+    /// that all descendants get only `leftover_wait`.
     duration work_wait = duration::zero();
   };
 
@@ -50,7 +50,7 @@ class kill_policy {
   struct forward {
     int signal;
   };
-  struct terminate {};  ///< Like a forwarded SIGTERM, but the sender enforces a deadline through `renewed` or `lost`.
+  struct terminate {};  ///< Like a forwarded SIGTERM, but the tool sets the time of SIGKILL with `renewed` or `lost`.
   struct spawn_failed {};
   /// The command itself has exited. `leftovers` is true if some of its descendants have not.
   struct command_ended {
@@ -127,8 +127,8 @@ class kill_policy {
   time_point kill_at_{};
   time_point wait_until_{};
   time_point work_until_{};
-  /// If the command still runs at this time, it has survived the forwarded signals, for example by reloading its
-  /// configuration. A later exit then counts as an exit by itself.
+  /// A forwarded signal may mean "reload" instead of "exit". If the command still runs at this time, the policy no longer
+  /// attributes the command's exit to that signal.
   time_point survives_at_{};
   bool signalled_ = false;     ///< A termination request was forwarded.
   bool has_deadline_ = false;  ///< The termination request was the event `terminate`.

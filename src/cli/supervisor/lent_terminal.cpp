@@ -36,8 +36,8 @@ bool lent_terminal::claim(pid_t group) {
 
 bool lent_terminal::hand_over(pid_t from, pid_t to) noexcept {
   if (!lent_) tcgetattr(terminal_.get(), &modes_);
-  // Check the foreground group immediately before changing it. The user's shell may have taken the terminal back, and
-  // would exit if this process took the terminal from it.
+  // Check the foreground group immediately before changing it. The user's shell may have taken the terminal back meanwhile, and a
+  // shell exits if it loses its terminal.
   if (front() != from) return false;
   lent_ = tcsetpgrp(terminal_.get(), to) == 0;
   borrower_ = to;
@@ -47,8 +47,8 @@ bool lent_terminal::hand_over(pid_t from, pid_t to) noexcept {
 void lent_terminal::take_back(bool restore_modes) noexcept {
   if (!lent_) return;
   lent_ = false;
-  // Take the terminal only from the command's group, or from a group without processes. The command may have passed the
-  // terminal to another of its groups, but those are all empty by now, so a group with processes belongs to another job.
+  // Take the terminal only from the command's group, or from an empty group. The command may have passed the terminal to another
+  // group of its own, but all its processes have exited. So any other non-empty group belongs to another job.
   const pid_t foreground = front();
   if (foreground <= 0 || (foreground != borrower_ && (::kill(-foreground, 0) == 0 || errno != ESRCH))) return;
   tcsetpgrp(terminal_.get(), tool_);

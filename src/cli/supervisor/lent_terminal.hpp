@@ -25,11 +25,11 @@ class lent_terminal {
   [[nodiscard]] pid_t front() const noexcept;
   /// Whether the tool's group is the foreground group.
   [[nodiscard]] bool tool_in_front() const noexcept { return front() == tool_; }
-  /// Whether the user's job is in the foreground: the tool's group, or the command of any zkr in that group.
+  /// Whether the user's shell job is in the foreground. That job is the tool's group, plus the command of each zkr in that group.
   [[nodiscard]] bool job_in_front() const { return job_front().has_value(); }
   /// Makes `group` the foreground group, if the tool's group is that now. @return whether it has done so.
   bool lend(pid_t group) noexcept;
-  /// Like lend(), but it also takes the terminal from a command of the user's job.
+  /// Like lend(), but works whenever job_in_front() is true, so it can take the terminal from another zkr's command.
   bool claim(pid_t group);
   /// Whether the terminal was lent and has not been taken back.
   [[nodiscard]] bool lent() const noexcept { return lent_; }

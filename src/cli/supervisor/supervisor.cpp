@@ -30,9 +30,9 @@ int terminal_signal(int wait_status) {
   return signal == SIGINT || signal == SIGQUIT || signal == SIGHUP ? signal : 0;
 }
 
-/// If this process runs inside the COMMAND of another zkr, at any depth, and that zkr is in the foreground group
-/// `front`, asks that zkr for the terminal. This process then gets SIGCONT. Stopping this process would be a request
-/// too, but a harmful one if the terminal has been lent meanwhile. @return false if there is no such zkr.
+/// Asks an outer zkr for the terminal. That zkr runs this process inside its COMMAND, at any depth, and is in the foreground
+/// group `front`. This process gets SIGCONT in reply. Stopping this process would also make the outer zkr lend the terminal, but
+/// a stop does harm if it comes too late. @return false if there is no such zkr.
 bool ask_outer_tool(pid_t front) {
   auto outer = outer_tool_of(getpgrp());
   while (outer && outer->group != front) outer = outer_tool_of(outer->group);
@@ -100,7 +100,7 @@ result<supervisor> supervisor::start(const std::vector<std::string>& command, co
     if (!file || dup2(file.get(), STDIN_FILENO) != STDIN_FILENO) return input_error();
   }
   auto reaper = supervising_child::start([&](detail::descriptor socket, detail::descriptor all_clear) {
-    // A health check must not inherit the file lock of --session-file, because a check that cannot be killed would keep it.
+    // Close the health check's inherited descriptors. A check that cannot be killed would otherwise keep --session-file locked.
     for (int fd = STDERR_FILENO + 1; kind == command_kind::probe && fd < all_clear.get(); ++fd) {
       if (fd != socket.get()) close(fd);
     }
@@ -164,13 +164,13 @@ void supervisor::stop_like(const report& command) {
     const lent_terminal terminal;
     const pid_t front = terminal.front();
     if (front == command.pid || terminal.job_in_front()) {
-      raise(SIGCONT);  // the loop continues the command, as it does after `fg`
+      raise(SIGCONT);  // The tool's main loop forwards this signal to the command, as it does after `fg`.
       return;
     }
     if (ask_outer_tool(front)) return;
     if (const auto process = read_process(command.pid); process && !process->stopped) return;
   }
-  if (stop_group(command.signal == SIGTSTP ? SIGTSTP : SIGTTIN)) return;  // the next signal continues the command
+  if (stop_group(command.signal == SIGTSTP ? SIGTSTP : SIGTTIN)) return;  // The main loop then continues the command.
   // Our process group is orphaned, so no shell could resume it. A command that needs the terminal gets a hangup.
   forward(command.signal == SIGTSTP ? SIGCONT : SIGHUP);
 }

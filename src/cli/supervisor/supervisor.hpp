@@ -66,7 +66,7 @@ class supervising_child {
 /// The destructor kills the command, if it is running, and waits until all processes have exited.
 class supervisor {
  public:
-  /// A variable without a value is removed.
+  /// Changes to the command's environment. A name without a value removes that variable.
   using environment = std::vector<std::pair<std::string, std::optional<std::string>>>;
 
   struct report {
@@ -78,7 +78,7 @@ class supervisor {
     bool exec_failed = false;
     bool ended_by_us = false;  ///< For `ended`. True if the command was terminated because of the lease.
     bool cut_off = false;      ///< For `ended`. True if the command left processes that had to be terminated.
-    int signal = 0;  ///< The signal that has `stopped` the command, or with which its terminal has `ended` it.
+    int signal = 0;  ///< For `stopped`, the stop signal. For `ended`, the terminal's signal that ended the command.
   };
 
   /// Forks the processes. Call it before this process starts threads or opens sockets.
@@ -90,8 +90,8 @@ class supervisor {
 
   [[nodiscard]] command_kind kind() const noexcept { return kind_; }
   [[nodiscard]] int fd() const noexcept { return reaper_.socket(); }
-  /// The read end of a pipe. It gets a byte once no process of the command is left and none can be started any more. If
-  /// the reaper and the supervisor are both killed, it is closed without one.
+  /// The read end of a pipe. A byte arrives when all of the command's processes have exited, and no new run can start. If the
+  /// reaper and the supervisor are both killed, the pipe is closed without that byte.
   [[nodiscard]] int all_clear() const noexcept { return reaper_.all_clear(); }
   /// The tool's child, which is the reaper.
   [[nodiscard]] pid_t pid() const noexcept { return reaper_.pid(); }

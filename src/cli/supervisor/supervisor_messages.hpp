@@ -18,8 +18,8 @@ namespace zkr::cli {
 
 /// How a command is connected to the user.
 enum class command_kind {
-  foreground,   ///< It inherits standard input, and gets the terminal when it first uses it.
-  interactive,  ///< Like `foreground`, but it has the terminal from the start if the tool has it then.
+  foreground,   ///< It inherits standard input, and gets the terminal as soon as it tries to use the terminal.
+  interactive,  ///< Like `foreground`, but it starts with the terminal if the tool is in the foreground.
   fed,          ///< Like `foreground`, but it reads the data of `set_command_input()`.
   detached,     ///< It has no terminal and no input, because several commands run at the same time.
   probe,        ///< Like `detached`, but its output is discarded, and its leftovers are killed without a message.

@@ -24,9 +24,8 @@
 namespace zkr::cli {
 namespace {
 
-/// If the exited child `command` was setsid(1), returns the process that it has forked, which is our child by now. The
-/// command is a process group leader, and a leader cannot start a session. So setsid(1) forks, and its first process
-/// exits at once.
+/// If the exited child `command` was setsid(1), returns the process that setsid(1) has forked, which is our child by now.
+/// setsid(1) forks and exits at once if it leads a process group, as every command does: a group leader cannot start a session.
 std::optional<pid_t> forked_by_setsid(pid_t command, child_lookup lookup) {
   const auto exited = read_process(command);
   if (!exited || exited->name != "setsid") return std::nullopt;
@@ -46,8 +45,8 @@ constexpr const char* supervisor_name = "zkr-supervisor";
 constexpr int descendants_interval_ms = 100;
 /// How long the supervisor waits for a successful command's background processes before it reports the wait.
 constexpr duration silent_work_time = std::chrono::seconds(3);
-/// For this long after continuing the command, the supervisor checks whether a wrapper such as su(1) has stopped itself
-/// after the SIGCONT.
+/// A wrapper such as su(1) may stop itself just after the supervisor has sent SIGCONT. The supervisor watches for such a stop for
+/// this long.
 constexpr duration late_stop_window = std::chrono::seconds(2);
 
 /// If this zkr runs inside the COMMAND of another zkr, appends that zkr's znode, ZKR_NODE, to ZKR_OUTER_NODES. Call it
@@ -109,12 +108,12 @@ class supervisor_loop {
     std::optional<kill_policy::report> result = {};         ///< Held back while descendants remain.
     std::optional<std::vector<process_info>> cut_off = {};  ///< The leftovers to report as terminated.
     bool group_terminated = false;                          ///< The command's process group has received SIGTERM.
-    /// The command has received a --stop-signal other than SIGTERM. An exit by that signal must not be taken for Ctrl-C.
+    /// The command has received a --stop-signal other than SIGTERM, such as SIGINT. Its exit then does not indicate Ctrl-C.
     bool got_stop_signal = false;
     bool stopped = false;
-    bool paused = false;       ///< The command is suspended with the tool, which decides when it continues.
-    bool spared = false;       ///< An editor has exited by itself, so the job does not wait for its leftovers.
-    bool recalled = false;     ///< Another process of the user's job has asked for the terminal since the command did.
+    bool paused = false;    ///< The command is suspended with the tool, which decides when it continues.
+    bool spared = false;    ///< An editor has exited by itself, so the job does not wait for its leftovers.
+    bool recalled = false;  ///< Another process of the shell job wants the terminal, so SIGCONT does not lend it again.
     bool all_stopped = false;  ///< We have sent SIGSTOP to every process.
     time_point late_stops_until{};
     std::optional<time_point> report_work_at = {};  ///< When to report background processes that outlast the command.
@@ -142,7 +141,7 @@ class supervisor_loop {
     }
   }
 
-  /// Runs after every wake-up.
+  /// Runs each time that poll() has returned.
   void check_job() {
     reap_children();
     if (policy_.follows_work() && has_children()) follow_work();
@@ -158,16 +157,16 @@ class supervisor_loop {
     }
   }
 
-  /// Checks whether the command has left processes that are not daemons. A process counts as a daemon if it is in
-  /// another session. Another process group is no such sign, because timeout(1) and `set -m` create groups too. su(1)
-  /// also starts a session, so there is an exception: a process is not a daemon if its session's leader has exited and
-  /// it still has our standard error, which a daemon would have closed.
+  /// Checks whether the command has left processes that are not daemons. A process in another session counts as a daemon.
+  /// (Another process group is not enough, because timeout(1) and `set -m` create groups.) But su(1) starts a session too. So a
+  /// process is not a daemon if its session's leader has exited and the process still has our standard error, which a daemon
+  /// would have closed.
   void follow_work() {
     const auto all = list_descendants(lookup_);
     const auto work = std::ranges::find_if(all, [&](const process_info& one) {
       const pid_t session = getsid(one.pid);
       if (one.zombie || session < 0) return false;
-      if (session == getsid(0) || session == job_->pid) return true;  // the latter after forked_by_setsid()
+      if (session == getsid(0) || session == job_->pid) return true;  // setsid(1) makes the command a session leader.
       const auto leads = [session](const process_info& other) { return other.pid == session && !other.zombie; };
       return std::ranges::none_of(all, leads) && may_share_standard_error(one.pid);
     });
@@ -191,8 +190,8 @@ class supervisor_loop {
 
   [[nodiscard]] bool may_stop_late() const { return !job_->paused && boot_clock::now() < job_->late_stops_until; }
 
-  /// Continues wrappers that have stopped late. su(1) stops itself when it learns that its child has stopped, which can be
-  /// after the supervisor has continued both. @return true if only such parent processes were stopped.
+  /// Sends SIGCONT to wrappers such as su(1). A wrapper stops itself when it learns that its child has stopped. That can happen
+  /// after the supervisor has already sent SIGCONT to both. @return true if every stopped process was such a parent.
   bool continue_late_wrappers() {
     if (!may_stop_late()) return false;
     const auto all = list_descendants(lookup_);
@@ -235,7 +234,7 @@ class supervisor_loop {
                                  .had_terminal = terminal_.lent() && !job_->got_stop_signal,
                                  .cut_off = job_->cut_off.has_value()};
     terminal_.take_back(packet.ended_by_us || !status || WIFSIGNALED(*status));
-    if (job_->cut_off) report_cut_off(*job_->cut_off);  // not earlier: a blocked write must not delay SIGKILL
+    if (job_->cut_off) report_cut_off(*job_->cut_off);  // Print only now, so that a blocked write cannot delay SIGKILL.
     job_.reset();
     if (!reaper_gone_) notify_tool(socket_.get(), packet);
   }
@@ -461,7 +460,7 @@ class supervisor_loop {
   detail::descriptor socket_;
   detail::descriptor signal_fd_;
   detail::descriptor timer_fd_;
-  // The child writes to this pipe if exec fails. Status 126 or 127 would not prove that, because a command can return it too.
+  // The child writes to this pipe if exec fails. Exit status 126 or 127 is no proof, because the command itself can return it.
   detail::descriptor exec_failures_;
   detail::descriptor exec_failure_writer_;
   const pid_t reaper_;

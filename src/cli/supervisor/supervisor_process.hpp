@@ -18,7 +18,7 @@ inline constexpr int survivor_kill_interval_ms = 250;
 /// A zkr process whose COMMAND contains this process. It lends the terminal to its COMMAND on demand.
 struct outer_tool {
   pid_t group = 0;
-  /// On SIGCONT, that supervisor checks at once whether a stopped descendant needs the terminal.
+  /// The supervisor of that zkr. SIGCONT makes it check at once whether a stopped descendant needs the terminal.
   pid_t supervisor_pid = 0;
 };
 

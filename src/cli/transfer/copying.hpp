@@ -31,7 +31,7 @@ int stop_before_writing(std::string_view verb, const error& why, progress& shown
 /// Prints "zkr: VERB: warning: WHAT".
 void warn_about_copy(std::string_view verb, std::string_view what);
 
-/// Prints the `type_warning` of an importer that has written, if it has one.
+/// Prints importer::type_warning(), unless it is empty. Call it after importer::write().
 void warn_about_types(const importer& work);
 
 /// Decides, before the first write, whether `work` copies the sequence counters. Prints warnings about counters and fencing

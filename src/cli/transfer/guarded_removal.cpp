@@ -61,8 +61,8 @@ class guarded_remover {
 
   using commit_reply = std::future<result<std::vector<transaction_result>>>;
 
-  /// Sibling znodes (the members) that one transaction deletes. A temporary guard znode is created first, and makes the
-  /// transaction fail if another client has deleted and recreated a member since.
+  /// Sibling znodes (`members`) that one transaction deletes. A temporary guard znode is created before the members are read. The
+  /// transaction uses the guard to fail if another client has recreated a member since; see take_guard().
   struct batch {
     std::vector<std::size_t> members;
     bool guards_inside = false;  ///< The guard is a child of the only member, and not its sibling.
@@ -118,8 +118,8 @@ class guarded_remover {
     }
   }
 
-  // Runs several batches at once. No two of them have the same parent, because the znodes that one batch creates would fail
-  // the check of the other batch's guard znode.
+  // Runs several batches at once, each under a different parent. A batch fails if any other znode is created under its parent, so
+  // the guard znodes of two batches with one parent would make the batches fail.
   void run_wave() {
     std::deque<attempt> wave;
     std::unordered_set<std::string_view> parents;
@@ -135,8 +135,8 @@ class guarded_remover {
   void guard_and_read(attempt& one) {
     const std::string path = join_path(guarded_by(one.of), guard_name_ + std::to_string(guards_++) + "-");
     if (one.of.guards_inside) {
-      // Create and delete the guard znode once before creating it for real. The transaction thus fails if the ACL
-      // forbids the deletion, and leaves no guard that this client could not delete.
+      // Create, delete and again create the guard znode in one transaction. If the ACL forbids the deletion, the whole
+      // transaction fails, so this client never leaves a guard that it cannot delete.
       transaction writes;
       writes.create(path).remove(path).create(path, {}, create_options{.mode = create_mode::ephemeral});
       on_.async_commit(std::move(writes), future_handler(one.inner_guard));
@@ -174,8 +174,8 @@ class guarded_remover {
       if (number < 0 || number >= std::numeric_limits<std::int32_t>::max() - 1) {
         return error(errc::too_large, "create", prefix, "the parent's sequence counter is exhausted");
       }
-      // Create a sequential znode and delete it by its expected name. The delete fails if any other znode has been created
-      // under the parent, because that advances the parent's counter.
+      // Create a sequential znode, and delete the name that directly follows the guard's number. If any znode was created under
+      // the parent after the guard, the new znode gets a higher number, and the delete fails.
       writes.create(prefix, {}, create_options{.mode = create_mode::persistent_sequential});
       writes.remove(fmt::format("{}{:010}", prefix, number + 1));
     }
@@ -288,7 +288,7 @@ class guarded_remover {
     shown_.add(one.of.members.size());
   }
 
-  /// Retries a batch once as a whole, and then each of its znodes alone, alternating between the two kinds of guard znode.
+  /// Retries a batch once as a whole, and then each znode alone, with the guard alternately beside and below that znode.
   /// @return false if the batch has a single znode, and no attempts are left.
   bool retry(batch& one, bool was_refused) {
     if (++one.attempts == most_attempts) return false;

@@ -11,8 +11,8 @@
 #include "cli/common/stat_text.hpp"
 #include "zkrecipes/tree.hpp"
 
-// Deletes znodes only if they are still the ones that were read. A version cannot show that, because it starts again at 0 in
-// a recreated znode. Temporary znodes, called guards, detect a recreation instead; see docs/design/ownership.md.
+// Deletes znodes only if they are unchanged since they were read. A version check is not enough, because a recreated znode starts
+// again at version 0. Temporary znodes, called guards, detect a recreation; see docs/design/ownership.md.
 namespace zkr::cli {
 
 /// The part of a znode's stat that shows whether the znode has changed since.
@@ -63,8 +63,8 @@ struct node_tally {
 struct guarded_report {
   std::size_t done = 0;
   std::size_t unknown = 0;       ///< The number of znodes for which the outcome is unknown.
-  node_tally changed;            ///< They were left alone, because they or their parents have changed.
-  node_tally vanished;           ///< Another client or the server has deleted them.
+  node_tally changed;            ///< Znodes that were kept, because they or their parents have changed.
+  node_tally vanished;           ///< Znodes that another client or the server has deleted.
   std::optional<error> failure;  ///< The error that stopped the work.
 };
 

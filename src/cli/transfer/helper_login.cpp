@@ -55,8 +55,8 @@ helper_login::helper_login(tree_end& to) : to_(to) {
 
 result<void> helper_login::authenticate() {
   if (!credentials_.empty()) return {};
-  // Digest authentication sends the password to the servers. So use a hash of the key and the target as the password,
-  // from which the servers can derive neither the key nor the password for another target.
+  // Digest authentication reveals the password to the servers. The password is therefore a hash of the key and the target. From
+  // that hash, the servers can derive neither the key nor the password for another target.
   const std::string credentials =
       digest_id(fmt::format("{}{} {} {}", helper_user, to_.servers, to_.whole_path(), load_helper_key()));
   if (auto added = to_.with.add_auth("digest", credentials); !added) return added;

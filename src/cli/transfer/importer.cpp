@@ -259,8 +259,8 @@ std::vector<counter_goal> importer::counter_goals() const {
   for (std::size_t i = 0; i < states_.size(); ++i) {
     if (states_[i] == state::missing && entry(i).parent != node_source::no_parent) ++expected[entry(i).parent];
   }
-  // Creating a znode's children raises its sequence counter, often far enough. Include such a counter anyway, because a
-  // child can vanish from the source before it is copied.
+  // Creating the missing children often raises a znode's sequence counter far enough. The znode still gets a counter_goal,
+  // because a child can vanish from the source before it is copied.
   std::vector<counter_goal> goals;
   for (std::size_t i = 0; i < states_.size(); ++i) {
     const bool is_quota = to_.chroot.empty() && is_at_or_below(entry(i).path, "/zookeeper");

@@ -41,13 +41,13 @@ class importer {
   /// Finds out which existing znodes already equal their source. They count as no conflict, and are not written.
   /// @param for_move  The caller will call `require_persistent_leaves` next.
   result<void> compare(bool for_move = false);
-  /// Handles the root of the ensemble or chroot, which always exists. If it has no data, it receives the source's data.
-  /// It counts as a conflict only if the source's data or ACL would otherwise be lost.
+  /// Handles a target that is the root of the ensemble or chroot, and so always exists. An empty root receives the source's data.
+  /// The root counts as a conflict only if the source's data or ACL would otherwise be lost.
   result<void> examine_root();
-  /// Prepares a move; call it after `compare`. `write` will then recreate each existing target znode whose source has
-  /// no children. Such a target might be a container or TTL znode, which the server would delete with the moved data.
-  /// Recreating the target also makes a concurrent move in the opposite direction see a change, so that the two moves
-  /// cannot delete both copies. See `select_for_recreation` for the parameter and the errors.
+  /// Prepares a move; call it after `compare`. `write` will then recreate each existing target znode whose source has no
+  /// children. Such a target might be a container or TTL znode, which the server would delete with the moved data. Recreation
+  /// also protects concurrent moves from A to B and from B to A. A move does not delete a source that the other move has
+  /// recreated, so one copy survives. See `select_for_recreation` for the parameter and the errors.
   result<void> require_persistent_leaves(bool may_write);
   /// Fails if a source znode without children would be written into an existing znode that looks like the parent of a
   /// lock. That znode is probably a container, which the server would delete with the data; see `check_lock_parent`.
@@ -89,9 +89,9 @@ class importer {
   [[nodiscard]] std::string done() const;
   /// Returns the number of writes that may have been applied although `done` does not count them.
   [[nodiscard]] std::size_t unknown_writes() const noexcept { return unknown_; }
-  /// After a failure, returns the credentials that a second run needs to replace the temporary ACLs with the final
-  /// ones, or "". These credentials are a secret that gives access to the unfinished znodes. They are therefore
-  /// returned only if the final ACLs name no owner who could run the command instead.
+  /// After a failure, returns the credentials that a second run needs to replace the temporary ACLs with the final ACLs. These
+  /// credentials are a secret that gives access to the unfinished znodes. So the function returns "" if a final ACL names an
+  /// identity, because that identity could run the command instead.
   [[nodiscard]] std::string login_to_continue() const;
   /// Whether some znodes still have a temporary ACL for a generated helper_login. A second run then needs this user's
   /// key file, or the permissions of the znodes' owner, to set the final ACLs.
@@ -152,8 +152,8 @@ class importer {
   std::vector<std::size_t> bare_parents_;                ///< The znodes for `check_lock_parents`.
   std::vector<std::size_t> possible_stores_;             ///< In order.
   store_copy stores_;
-  /// The overwritten znodes that get data but no children, for type_warning(). `used_leaves_` have had children before, so
-  /// the server deletes them if they are containers or have a TTL. It deletes `unused_leaves_` only if they have a TTL.
+  /// For type_warning(), the overwritten znodes that get data but no children. Those in `used_leaves_` once had children, so the
+  /// server deletes them if they are container or TTL znodes. The server deletes the others only if they are TTL znodes.
   node_tally used_leaves_;
   node_tally unused_leaves_;
   std::int32_t root_version_ = any_version;

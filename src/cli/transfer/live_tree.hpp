@@ -59,7 +59,7 @@ class live_tree final : public node_source {
   /// Returns the changes that `read` and `find_changes` have found. If `read` has returned every znode and found no change,
   /// the copy is a consistent snapshot of the subtree, taken between the listing and the first read.
   [[nodiscard]] const std::vector<change>& changes() const noexcept { return changes_; }
-  /// Drops the changes at and below a source path that has been copied again.
+  /// Removes the entries of changes() at and below the source path `top`, after that subtree has been copied again.
   void forget_changes(std::string_view top);
   /// Compares every znode with the listing once more.
   [[nodiscard]] result<void> find_changes(progress& shown);

@@ -71,8 +71,8 @@ bool is_used_up(const tree_node& gone, const node_source& wanted) {
   const auto name = node_name(gone.path);
   // A configuration store deletes the pieces of old generations.
   if (is_config_piece(name)) return parent.has_pieces;
-  // A sequential znode, such as a notification, was deleted normally if the parent's counter is beyond its number. A wiped
-  // or restored source has a lower counter.
+  // A sequential znode, such as a notification, was deleted in normal use if the source parent's sequence counter is higher than
+  // the znode's number. After a wipe or a restore, that counter would be lower.
   const auto digits = name.substr(name.size() - std::min(name.size(), detail::sequence_width));
   if (const auto number = recipes::parse_sequence(digits, {})) return *number >= 0 && *number < parent.next_sequence;
   // An empty znode that has had children is taken for a lock's path, which is deleted after its last contender.
@@ -116,7 +116,7 @@ class mirror_pass {
   result<void> check();
   [[nodiscard]] int print_plan() const;
   result<void> write();
-  /// Mirrors each recipe again that has changed during `write`. Fails if a recipe is still not consistent after that.
+  /// If a recipe has changed in the source during `write`, mirrors that recipe again. Fails if its copy is still inconsistent.
   result<void> repeat_changed_recipes();
   /// Returns the progress so far, such as "created 1 nodes, set 2, removed 3".
   [[nodiscard]] std::string done() const;
@@ -229,8 +229,8 @@ std::set<std::string> mirror_pass::changed_recipes() const {
   return tops;
 }
 
-// Mirrors one recipe again, until the recipe stays unchanged during a pass. Such a pass is short, so it can succeed
-// even if the whole tree is too large to be copied between two changes.
+// Mirrors one recipe repeatedly, until the recipe stays unchanged for a whole pass. A pass over one recipe is short, so it can
+// fit between two changes even if a pass over the whole tree cannot.
 result<void> mirror_pass::repeat(const std::string& top) {
   for (int attempt = 1;; ++attempt) {
     mirror_pass again(ends_, asked_, login_, shown_);

@@ -33,8 +33,8 @@ class move_permission_check {
 
   enum class step { deletion, guard_beside, guard_inside };
 
-  /// Returns those of `znodes` for which the server denies the step `what`. It tests the step on the server once for
-  /// each distinct ACL, unless that ACL gives the needed permissions to every client.
+  /// Returns the `znodes` for which this client lacks the permissions for the step `what`. One trial on the server decides for
+  /// all znodes that depend on the same ACL. An ACL that gives the permissions to every client needs no trial.
   [[nodiscard]] result<std::vector<std::size_t>> denied(step what, std::vector<std::size_t> znodes) const {
     const std::int32_t needed =
         (what == step::deletion ? 0 : perms::create) | (what == step::guard_beside ? 0 : perms::remove);
@@ -115,7 +115,7 @@ constexpr copy_purpose to_move_sequential{
 struct move_facts {
   /// This run has created the target, so the target holds no znode that an earlier move has deleted from the source.
   bool is_new_target = false;
-  /// A second run needs --replace, which this run lacks, because it would find a work queue's tasks at both ends.
+  /// This run has no --replace, but a second run needs that option, because it would find a work queue's tasks at both ends.
   bool needs_replace = false;
 
   [[nodiscard]] std::string advice() const {
@@ -243,8 +243,8 @@ std::optional<int> write_copies(tree_end& to, live_tree& tree, const copy_settin
   }
   const auto moves_tasks = how.replace ? result<bool>(false) : has_tasks(work);
   if (!moves_tasks.has_value()) return stop_before_writing(to_move.verb, moves_tasks.error(), shown);
-  // If sequential znodes conflict, skip check_tasks_are_new(). Its error would recommend --replace before the user has
-  // seen the warning of `to_move_sequential`, that --replace can overwrite the only copy of a znode.
+  // If sequential znodes conflict, skip check_tasks_are_new(), whose error simply recommends --replace. The user must see the
+  // message of `to_move_sequential` instead, which warns that --replace can overwrite the only copy of a znode.
   if (*moves_tasks && !overwrites_sequential) looked = check_tasks_are_new(work);
   if (looked && (how.replace || work.in_the_way() == 0)) looked = work.require_persistent_leaves(!how.dry_run);
   if (!looked) return stop_before_writing(to_move.verb, looked.error(), shown);
@@ -263,8 +263,8 @@ std::optional<int> copy_unchanged(tree_ends& ends, const copy_settings& how, std
   if (!nodes) return shown.fail(nodes.error());
   in_use_check users(from.session);
   for (const tree_node& one : *nodes) {
-    // For the znodes of an election's pause, pass no tree, so that the check rejects the move even if the whole
-    // election moves. A pause is not copied, and so would be lost.
+    // Reject the znodes of `zkr pause` even if their whole election moves, because a pause is not copied and would be lost. With
+    // an empty `tree` argument, check() makes no exception for a recipe that moves as a whole.
     const auto checked = users.check(znode_action::remove, one.path, one.stat,
                                      detail::belongs_to_pause(one.path) ? std::string_view() : from.path);
     if (!checked) return stop_before_writing(to_move.verb, checked.error(), shown);

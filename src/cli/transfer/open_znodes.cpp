@@ -51,8 +51,8 @@ result<target_znode> find_nearest_znode(const importer& work, std::string_view p
   }
 }
 
-/// Whether a copied znode would be more open than the target tree around it. An open znode within a protected source does
-/// not count, because it is open on purpose.
+/// Whether a copied znode would give everyone a permission that its target ancestor `above` does not. A permission that the
+/// znode's parent in the source withholds does not count, because the source's znode is then open on purpose.
 bool opens_tree(const importer& work, const node_source::entry& copy, const target_znode& above) {
   // Many ensembles restrict only writes to their root, and leave the applications below it open. So accept an open copy
   // below a root that every client may read, unless ZKR_DEFAULT_ACL shows that the user wants protected znodes.

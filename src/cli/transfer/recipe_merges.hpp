@@ -5,9 +5,8 @@
 // Checks that a copy does not damage the recipes that its target already has.
 namespace zkr::cli {
 
-/// Checks that `work` does not merge a work queue into a different queue at the same target path. The head and the tail of
-/// the merged queue would not match its tasks. A move that continues an interrupted move passes if no client has used the
-/// queue since.
+/// Checks that `work` does not merge a work queue into a different queue at the target path. The merged queue's head and tail
+/// counters would not match its tasks. Continuing an interrupted move is allowed if no client has used the queue since.
 /// @par Errors invalid_state: its detail names the queue and says what to do.
 [[nodiscard]] result<void> check_queue_merges(importer& work);
 
@@ -20,8 +19,8 @@ namespace zkr::cli {
 /// --replace, because check_tasks_are_new() would find the copied task in the target.
 [[nodiscard]] result<bool> has_tasks(importer& work);
 
-/// Checks that the target has none of the source's tasks. An equal task may be the copy that an interrupted move has made, or
-/// another task, and only the user knows which.
+/// Checks that the target has none of the source's tasks. An identical task in the target may be a copy from an interrupted move,
+/// or a different task. Only the user can tell.
 /// @par Errors  invalid_state: its detail names the task and says what to do.
 [[nodiscard]] result<void> check_tasks_are_new(importer& work);
 

@@ -17,7 +17,7 @@ enum class counter_policy {
   skip,
 };
 
-/// Each increment adds about 150 bytes to the transaction log of every server.
+/// The limit of `automatic`. Raising a counter by 1 adds about 150 bytes to the transaction log of every server.
 inline constexpr std::int64_t most_counter_steps = 1'000'000;
 
 struct counter_goal {

@@ -12,9 +12,8 @@
 // Checks for problems that a copy can have although every znode was copied correctly.
 namespace zkr::cli {
 
-/// Checks a source that has been read completely. It fails if the subtree was deleted meanwhile, or if a recipe has
-/// changed whose znodes must be consistent with each other. It prints a warning about any other change, and about a job
-/// history that is left out.
+/// Checks the source after all its znodes have been read. Fails if the subtree was deleted meanwhile, or if a change may have
+/// made the copy of a recipe inconsistent. Warns about any other change, and about a job history that the copy leaves out.
 [[nodiscard]] result<void> check_copied_source(const tree_end& from, live_tree& tree, std::string_view verb);
 
 /// Returns "the work queue /q" if a change may have made the copy of that recipe inconsistent, and otherwise "".

@@ -22,7 +22,7 @@ class store_copy {
   [[nodiscard]] result<void> verify(node_source& from, const changed_stores& stores);
   /// Returns whether the znode is a store's index. If so, the caller must not write its data before `release` returns it.
   [[nodiscard]] bool hold(std::size_t which, const exported_node& node);
-  /// Returns the indexes that may be written now, with their verified data. It rejects those whose pieces the target lacks.
+  /// Returns the indexes that may be written now, with their verified data. Rejects a store if the target lacks a piece.
   [[nodiscard]] result<std::map<std::size_t, exported_node>> release(operations target);
 
   /// Returns the target paths of the rejected stores.

@@ -17,12 +17,12 @@
 namespace zkr::cli {
 namespace {
 
-/// Whether a znode's descendants keep the server from deleting it.
+/// Classifies the leaves below a znode. The server may delete a container or TTL znode once all those leaves are gone.
 enum class descendants {
   none,
-  ephemeral,   ///< Each branch ends in an ephemeral znode.
-  used_leaf,   ///< A branch ends in a znode that has had children, like an empty container.
-  plain_leaf,  ///< A branch ends in a znode that the server deletes only if it has a TTL.
+  ephemeral,   ///< All leaves are ephemeral.
+  used_leaf,   ///< Some leaf has had children, so it may be an empty container.
+  plain_leaf,  ///< Some leaf has never had children, so the server deletes it only if it has a TTL.
 };
 
 /// @param nodes a listing without the temporary guard znodes of a move.

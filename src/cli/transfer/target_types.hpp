@@ -19,8 +19,8 @@ namespace zkr::cli {
   return stat.num_children > 0 && stat.data_length == 0 && stat.version == 0;
 }
 
-/// Fails with invalid_state if `path` has only ephemeral znodes at the ends of its branches, as after `zkr lock PATH/name`.
-/// Such a znode is probably a container.
+/// Fails with invalid_state if all leaves below `path` are ephemeral, as they are during `zkr lock PATH/name`. The znode `path`
+/// is then probably a container.
 [[nodiscard]] result<void> check_lock_parent(const tree_end& to, const std::string& path);
 
 /// A target znode that exists, and whose source has no children.

@@ -54,7 +54,6 @@ class edited_file {
     return detail::write_all(file.get(), data);
   }
   [[nodiscard]] const std::string& name() const noexcept { return name_; }
-  /// Sets whether the file outlives this object.
   void keep(bool really) noexcept { is_kept_ = really; }
 
  private:
@@ -191,7 +190,7 @@ int edit_node(const connection_settings& settings, const std::string& path, cons
     if (!editing.editor_status) return exit_status::failure;
     status = finish_edit(settings, path, editing, *editing.editor_status);
     if (!editing.is_interrupted) return status;
-  }                   // Leaving the scope deletes the file. Dying of the signal below would skip the destructor.
+  }                   // The destructor must delete the file here, before the signal below ends the process.
   ::kill(0, SIGINT);  // The editor had the terminal, so a calling script has not received the signal.
   end_by(SIGINT);
   return status;

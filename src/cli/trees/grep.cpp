@@ -85,7 +85,7 @@ std::string search(const std::string& path, const std::string& data, const std::
 
 int grep_nodes(const connection_settings& settings, const grep_request& wanted) {
   match_utf8();
-  std::deque<pattern> what;  // As for grep(1), each line is a pattern.
+  std::deque<pattern> what;  // As in grep(1), each line of PATTERN is a separate pattern.
   std::istringstream patterns(wanted.pattern + '\n');
   for (std::string text; std::getline(patterns, text);) {
     if (what.emplace_back(text, wanted).problem().empty()) continue;

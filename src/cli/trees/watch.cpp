@@ -84,7 +84,7 @@ class watch_loop final : public command_loop {
     if (problem.code() != errc::no_auth) command_loop::on_background_error(problem);  // on_state() reports that
   }
 
-  // Each returns the tool's exit status.
+  // on_state() and tell() return the tool's exit status.
   int on_state(const node_change& now);
   int on_state(const tree_snapshot& now);
   int tell(const std::string& path, const node* was, std::shared_ptr<const node> is);

@@ -19,9 +19,9 @@ struct recipe_sample {
 
 bool is_plain_lock(const recipe_status& recipe) { return recipe.kind() == "lock" || recipe.kind() == "semaphore"; }
 
-/// Whether the recipe's series have priority under the limit on their number. All recipes do, except healthy locks and
-/// semaphores, which applications create by the thousand. If there is no room for such a lock, it is not counted as
-/// omitted, because the alerts for missing recipes are turned off while any recipe is omitted.
+/// Whether the recipe's time series get priority under the limit `most_recipe_series`. Only healthy locks and semaphores do not,
+/// because applications create thousands of them. A recipe without priority never counts as omitted, because the alerts for
+/// missing recipes are turned off while the number of omitted recipes is above 0.
 bool needs_room(const recipe_status& recipe) { return !is_plain_lock(recipe) || !recipe.findings.empty(); }
 
 /// Collects the series of one recipe.

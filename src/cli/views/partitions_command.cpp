@@ -70,7 +70,7 @@ std::string member_rows(const partition_map& map) {
   return text;
 }
 
-/// A line for each member and each move, or with `each` a line for each partition. The last line is a summary.
+/// Returns a line per member and per moving partition, or, if `each` is true, a line per partition. The last line is a summary.
 std::string partition_table(const group_status& group, bool each) {
   const auto& map = group.map;
   auto text = each ? partition_rows(map) : member_rows(map);

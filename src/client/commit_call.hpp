@@ -37,8 +37,8 @@ struct encode_transaction {
     }
     return all;
   }
-  /// Returns the operation if it is a create whose caller wants the new znode's stat, and otherwise null. The client
-  /// appends a set to such a create, because the result of the set contains the stat.
+  /// Returns the operation if it is a create whose caller wants the new znode's stat, and otherwise null. The client adds a
+  /// setData operation after such a create, because the result of setData contains the stat.
   [[nodiscard]] static const transaction::create_op* with_stat(const transaction::operation& one) {
     const auto* created = std::get_if<transaction::create_op>(&one);
     return created != nullptr && created->with_stat ? created : nullptr;

@@ -33,7 +33,7 @@ class call : public std::enable_shared_from_this<call> {
   /// Adds the details of a failed transaction's reply to its error. It does nothing for other operations.
   virtual void refine(error& why, const wire::reply& body) const { (void)why, (void)body; }
 
-  /// Whether the session and the connection for which the client has made this request are the current ones.
+  /// Whether the client is connected in this call's session and, if `only_connection` is set, on that connection.
   [[nodiscard]] bool belongs_to(const session_info& now) const noexcept {
     return now.state == session_state::connected && now.generation == generation &&
            (only_connection == 0 || only_connection == now.connection);
@@ -53,21 +53,21 @@ class call : public std::enable_shared_from_this<call> {
   std::string_view name;  ///< "create", ...; static storage.
   std::string path;
   request_weight payload;  ///< What the request carries apart from its path: data, or several operations.
-  watch_handler watch;     ///< One-shot; moves to the watch table with the reply.
+  watch_handler watch;     ///< The handler of a one-shot watch. It moves to the watch table when the reply arrives.
   std::optional<std::weak_ptr<const void>> watch_owner;
   bool has_watch = false;
   bool creates_ephemeral = false;  ///< A create in an ephemeral mode. Transactions do not set it.
-  /// A recipe can append its own operations to a transaction of the application. This is the number of leading
-  /// operations on the wire that are the application's.
+  /// The number of leading operations in this transaction that come from the application. A recipe can append its own operations
+  /// after them.
   std::size_t of_application = 0;
   /// The watch is persistent and recursive (watch_registry_trees.cpp). This call and its handler live as long as the
   /// watch.
   bool whole_tree = false;
   bool internal = false;    ///< The library's own request. It does not count against max_in_flight.
   bool is_own = false;      ///< It is an own_call.
-  bool urgent = false;      ///< It overtakes all queued calls. Lease renewals and auth on a new connection are urgent.
+  bool urgent = false;      ///< It overtakes all queued calls, as lease renewals and a new connection's auth do.
   bool goes_first = false;  ///< It overtakes non-urgent calls, but waits for the send window.
-  /// The number of the lease renewal that this call is, or 0. Only the lease keeper waits for a renewal.
+  /// The serial number of the lease renewal, or 0 if this call is no renewal. Only the lease_keeper waits for a renewal's reply.
   std::uint64_t heartbeat = 0;
   bool blocking = false;      ///< At max_in_flight, it waits instead of failing with `overloaded`.
   bool asks_support = false;  ///< It only asks what the server supports (server_support).
@@ -92,8 +92,7 @@ class call : public std::enable_shared_from_this<call> {
   support_role role = support_role::none;
   wire::opcode sent_as = wire::opcode::notification;  ///< `type`, or its replacement if the server lacks `type`.
   std::size_t ephemeral_bytes = 0;  ///< What the request has reserved in the session's ephemeral_budget.
-  /// Identifies znodes of probably the same size as the first one that the call reads. The send window uses it to
-  /// predict large replies.
+  /// The groups (see read_groups) of the first znode that the call reads. The send window predicts large replies from them.
   read_groups groups{};
   std::size_t large_reads = 0;  ///< See request_weight. It is constant while the call is in flight.
   send_window::stamp stamp;     ///< The state of the connection when the latest attempt was sent.

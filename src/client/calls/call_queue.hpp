@@ -20,10 +20,10 @@ class call_queue {
   void add(std::shared_ptr<call> one);
   /// Requeues a call that the transport has rejected or lost. It goes ahead of all later calls that are not urgent.
   void put_back(std::shared_ptr<call> one);
-  /// Records that a call has completed in the stage `queued`. It stays in the queue until next() reaches it.
+  /// Records that a call has completed while it was queued. The call stays in the queue until next() reaches it.
   void ends(const call& one) noexcept;
   /// Takes the first call that the limits on requests in flight allow, or returns null.
-  /// @param ended  Receives the completed calls that were skipped, because their destructors may run user code.
+  /// @param ended  Receives the completed calls that next() removes. The caller destroys them, because that may run user code.
   [[nodiscard]] std::shared_ptr<call> next(const in_flight_table& sent, std::size_t max_in_flight, calls& ended);
   /// Removes and returns the calls that match `wanted`, in order. Their call::stage does not change, and users() keeps
   /// counting each of the application's calls until ends() is called for it.

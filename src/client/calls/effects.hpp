@@ -20,15 +20,15 @@ enum class core_timer : std::uint8_t {
   retry,          ///< A throttled request of the client's own is due again.
   session_loss,   ///< A suspended session counts as lost.
   reopen,         ///< The client opens its next transport.
-  attempt,        ///< The period ends in which handshakes ask for an earlier session.
+  attempt,        ///< The client stops an attempt to reconnect to an earlier session.
   chroot_check,   ///< The client repeats a throttled check of the chroot.
   stray_search,   ///< The client retries an interrupted search for leftover ephemeral znodes.
   watch_poll,     ///< The client polls znodes whose watches have been silent.
   watch_cleanup,  ///< The client removes watches whose owners are gone.
-  renewal,        ///< A heartbeat is due.
+  renewal,        ///< A lease renewal is due.
   leave_server,   ///< The server may have been silent for too long.
   close,          ///< A closing client has finished its recipes' pending writes, or has run out of time.
-  lease_end,      ///< Holders may have to be warned or stopped. Only this timer runs on the loss thread.
+  lease_end,      ///< A lease may be at risk or have ended. Only this timer runs on the loss thread.
 };
 
 /// Owns the timers of a client core, at most one of each kind. The core's lock guards the table.

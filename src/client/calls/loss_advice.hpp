@@ -32,7 +32,7 @@ class loss_advice {
   }
 
  private:
-  /// No request below this size is suspected of being too large. Even an unsupported jute.maxbuffer is hardly that low.
+  /// The error text never calls a request of up to this size too large, because jute.maxbuffer is hardly ever that low.
   static constexpr std::size_t small_bytes = 4096;
 
   std::size_t largest_sent_ = 0;  // on this connection

@@ -93,8 +93,8 @@ void send_window::on_reply(request_weight one, const stamp& sent, std::size_t re
   }
   progress_at_ = now;
 
-  // Request sizes are known in advance, unlike reply sizes. The limit on bytes can therefore use a longer target delay,
-  // which a server with a slow disk still meets.
+  // Set the limit on request bytes. Unlike reply sizes, request sizes are known before sending, so this limit can safely aim at a
+  // longer delay. A server with a slow disk can still meet that longer delay.
   const std::chrono::duration<double> write_target = std::max(target, session_timeout / 20);
   size_.bytes =
       std::max(initial.bytes, scaled(sent.in_flight.bytes, write_target / std::max(now - sent.began, duration(1))));
@@ -104,8 +104,8 @@ void send_window::on_reply(request_weight one, const stamp& sent, std::size_t re
     size_.large_reads = std::max(initial.bytes * one.reads / reply_bytes,
                                  in_target(std::max(one.reads, sent.in_flight.large_reads), now - sent.began));
   }
-  // Estimate how many reads fit into the target delay, in two ways. The first uses the time that the reads in flight
-  // have taken. The second assumes that the last huge reply recurs once in every `reads_since_long_reply_` reads.
+  // Estimate how many reads fit into the target delay, and take the lower of two estimates. One extrapolates from the reads that
+  // were in flight. The other assumes that a reply as slow as `long_reply_` recurs every `reads_since_long_reply_` reads.
   const auto measured =
       std::min(in_target(sent.in_flight.reads, now - sent.began), in_target(reads_since_long_reply_, long_reply_));
   // `small` is the number of reads whose replies, at the observed size, add up to `initial.bytes`. The window stays at
@@ -113,8 +113,8 @@ void send_window::on_reply(request_weight one, const stamp& sent, std::size_t re
   const auto small = scaled(sent.in_flight.reads, static_cast<double>(initial.bytes) /
                                                       static_cast<double>(received_bytes_ - sent.received_bytes));
   const auto reads = std::max({std::size_t{1}, measured, small});
-  // If the reply was prompt and only a few reads were in flight, the low estimate says nothing about the connection, so
-  // keep the window. A worker that alternates between batches and single calls thus keeps its wide window.
+  // Keep the window if the reply was prompt and the estimate is far below the window. The estimate is then low only because few
+  // reads were in flight. So a worker that alternates between batches and single calls keeps its wide window.
   if (now - sent.began <= target && 2 * reads < most_reads(sent.in_flight, now)) return;
   size_.reads = reads;
   stale_at_ = now + target + session_timeout / 20;

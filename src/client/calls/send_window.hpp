@@ -20,14 +20,14 @@ struct request_weight {
   std::size_t large_reads = 0;
 };
 
-/// The keys of two groups of znodes that probably have a size similar to a given znode: its siblings, and all znodes at its depth.
+/// The keys of two groups whose znodes are probably as large as a given znode: its siblings, and all znodes at its depth.
 using read_groups = std::array<std::size_t, 2>;
-/// @param is_of_recipe Whether a recipe makes the read. Such reads are grouped by depth apart from the application's reads.
-/// Otherwise the application's small replies would make the window forget that a cache's znodes at the same depth are large.
+/// @param is_of_recipe Whether a recipe makes the read. Recipes and the application have separate groups for each depth.
+/// Otherwise small replies to the application would make the window forget that a cache reads large znodes at that depth.
 [[nodiscard]] read_groups groups_of_read(std::string_view path, bool is_of_recipe) noexcept;
 
-/// The flow control of a connection. A lease renewal cannot overtake earlier requests, so the window admits only as much as the
-/// connection has just shown that it delivers within a target delay. docs/design/core.md explains the rule.
+/// The flow control of a connection. A lease renewal cannot overtake requests that were already sent. The window therefore limits
+/// the requests in flight to what the connection has recently delivered within a target delay. See docs/design/core.md.
 class send_window {
  public:
   /// The size of the window while there is no recent measurement.
@@ -37,7 +37,7 @@ class send_window {
   struct stamp {
     request_weight in_flight;  ///< It includes the request itself.
     std::size_t received_bytes = 0;
-    time_point began;  ///< The connection had delivered none of these requests before this time.
+    time_point began;  ///< The time from which the delivery of the requests in `in_flight` is measured.
   };
 
   [[nodiscard]] std::size_t most_reads(request_weight in_flight, time_point now) const noexcept;
@@ -75,7 +75,7 @@ class send_window {
   std::size_t reads_since_long_reply_ = 0;
   duration round_trip_{};  ///< The time of the quickest write or, before the first write, of the quickest read.
   bool has_written_ = false;
-  time_point progress_at_;    ///< The time of the last reply, or of a later request to an idle connection.
+  time_point progress_at_;    ///< When the last reply arrived, or when a request was sent on an idle connection.
   time_point stale_at_;       ///< From this time on, `size_.reads` is out of date.
   time_point burst_ends_at_;  ///< From this time on, an idle connection resets `size_.bytes`.
 };

@@ -23,7 +23,7 @@ constexpr std::array optional_requests = {
     optional_request{wire::opcode::get_all_children_number, "getAllChildrenNumber", 6},
     optional_request{wire::opcode::who_am_i, "whoAmI", 7},
 };
-/// The index of a type that every server has.
+/// The index that stands for any request type outside `optional_requests`. Every server supports those types.
 constexpr std::size_t universal = optional_requests.size();
 /// A request type counts as missing after the server has closed the connection on this many tests in a row.
 constexpr std::uint8_t conclusive_hang_ups = 2;
@@ -41,8 +41,8 @@ constexpr std::size_t feature_index(wire::opcode type) noexcept {
   return number < feature_indexes.size() ? feature_indexes[number] : universal;
 }
 
-/// Returns how many connections must be lost with this request type in flight before the client tests the type by sending it
-/// alone. The number is higher for a type that every supported Apache server has, because the type is then an unlikely cause.
+/// Returns how many connections must be lost with this request type in flight before the client sends the type alone as a test.
+/// If every supported Apache server has the type, the type is an unlikely cause, so the number is higher.
 constexpr std::uint8_t suspicious_losses(std::size_t index) noexcept {
   return optional_requests[index].since > oldest_apache ? 1 : 2;
 }
@@ -89,8 +89,8 @@ void server_support::take_keeper_flags(std::string_view flags) noexcept {
   enable(wire::opcode::remove_watches, wire::keeper_feature::persistent_watches);
 }
 
-// Whether a request type counts as missing. A server gains a type only through an upgrade, which ends its connections.
-// So the client tries a missing type again only after an unrelated disconnection, and not before `retry_at`.
+// Whether a request type counts as missing. A server gains a type only through an upgrade, which ends its connections. So the
+// client retries a missing type only after a disconnection that no optional request has caused, and not before `retry_at`.
 bool server_support::lacks(feature& one, time_point now) noexcept {
   if (one.state == knowledge::missing && one.may_have_changed && now >= one.retry_at) {
     one.state = knowledge::unknown;

@@ -16,8 +16,8 @@ namespace zkr::detail {
 enum class support_role : std::uint8_t {
   none,
   unproven,  ///< The server has not yet answered a request of this type on this connection.
-  trial,     ///< Like `unproven`, but a disconnection is likely, so no write is in flight with it.
-  test,      ///< The request is sent alone after a `check`, so it has probably caused any disconnection.
+  trial,     ///< Like `unproven`, but the server may well disconnect, so no write may be in flight meanwhile.
+  test,      ///< The request is sent alone after a `check`. If a disconnection follows, it is the likely cause.
   check,     ///< A read of the root, in flight alone. It shows whether the connection works.
   flags,     ///< A read of ClickHouse Keeper's feature flags, in flight alone.
 };
@@ -40,7 +40,7 @@ struct traffic {
 ///   missing only after two tests in a row have ended that way, and only if no server has ever answered it.
 class server_support {
  public:
-  /// The least time before the client retries a missing request type, if a failed try costs a connection.
+  /// The minimum time before the client retries a missing request type. Each failed retry costs a connection.
   static constexpr duration retry_after = std::chrono::minutes(10);
 
   /// What to do with the request at the head of the queue.
@@ -94,7 +94,7 @@ class server_support {
     std::uint8_t losses = 0;        ///< Consecutive connections that ended before the first reply to this type.
     std::uint8_t hang_ups = 0;      ///< Consecutive tests that ended with a closed connection.
     bool counted = false;           ///< Whether `losses` includes this connection.
-    bool may_have_changed = false;  ///< Whether an unrelated disconnection has happened, as in an upgrade.
+    bool may_have_changed = false;  ///< Whether the client has reconnected since, possibly to an upgraded server.
     time_point retry_at = {};
     bool was_answered = false;  ///< Whether any server has ever answered the type.
   };

@@ -37,8 +37,8 @@ class client_access {
     if (!session) return session.error();
     return session_ticket(session->id, session->password, session->timeout);
   }
-  /// Whether the lease of the session, on which all grants depend, is valid now (docs/design/leases.md). Only the part
-  /// of the lease before `limit`, by the client's clock, counts.
+  /// Whether the session's lease, on which all locks and leaderships depend, is valid now (docs/design/leases.md). The result is
+  /// also false once the client's clock has reached `limit`.
   [[nodiscard]] static bool lease_in_force(const client& of, time_point limit = no_deadline) {
     const auto& core = recipe_access::core(of);
     return core && std::min(lease_end(of), limit) > core->runtime().clock().now();

@@ -11,8 +11,8 @@
 
 namespace zkr::detail {
 
-/// A transaction that tests an ACL. It creates a znode with the ACL, uses the permissions on that znode, and always fails.
-/// The server thus evaluates the ACL, with all of its schemes and superusers, and writes nothing.
+/// A transaction that tests an ACL. It creates a znode with the ACL, tries an operation for each permission, and then fails on
+/// purpose. The server thus evaluates the ACL, with all of its schemes and superusers, but writes nothing.
 class acl_trial {
  public:
   /// @param path A znode that does not exist, although its parent does. Otherwise the first operation fails.

@@ -26,8 +26,8 @@ void grant_limit::move_to(time_point until) noexcept {
   for (auto known = furthest_.load(); known < until && !furthest_.compare_exchange_weak(known, until);) {
   }
   const auto before = end_.at.exchange(until);
-  // No signal is needed if the deadline was extended before it passed. The clock is read after the exchange, so if any
-  // reader has seen the old deadline pass, this call sees that too.
+  // changed() need not fire if the deadline was extended before it passed. now() is read after the exchange, so if another
+  // thread has seen the old deadline pass, `now() < before` is false here.
   if (until == before || (until > before && now() < before)) return;
   std::stop_source waiting(std::nostopstate);
   {

@@ -26,8 +26,8 @@ class grant_limit {
   [[nodiscard]] time_point furthest() const noexcept { return furthest_.load(); }
   [[nodiscard]] time_point now() const noexcept;
   [[nodiscard]] bool has_passed() const noexcept;
-  /// Returns a token that fires when the deadline moves to an earlier time, or moves after it has passed. A timer for
-  /// until() covers all other changes. Take the token before you read the deadline.
+  /// Returns a token that fires when the deadline moves to an earlier time, or moves after it has passed. It does not fire
+  /// for a timely extension, which a timer for the old deadline finds. Take the token before you read the deadline.
   [[nodiscard]] std::stop_token changed();
   void move_to(time_point until) noexcept;
 
@@ -40,8 +40,8 @@ class grant_limit {
 };
 
 /// Returns a grant that wraps `of`, and also ends when `limit` passes. Releasing the wrapper releases `of`. If `limit`
-/// passes first, the holder may still rely on a valid_until() that it has read earlier. `of` is then released when that
-/// time is over.
+/// passes first, `of` is not released at once, because the holder may still rely on a time that valid_until() has returned.
+/// `of` is released when that time has passed.
 [[nodiscard]] grant make_limited(grant of, std::shared_ptr<grant_limit> limit);
 
 }  // namespace zkr::detail

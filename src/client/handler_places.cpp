@@ -7,7 +7,7 @@
 namespace zkr::detail {
 namespace {
 
-/// The handles of with_own_strand() share this object, which keeps their strand known to the dispatcher.
+/// Keeps a nested strand registered with the dispatcher while any handle from with_own_strand() uses that strand.
 class nested_strand_owner {
  public:
   explicit nested_strand_owner(const operations& client)

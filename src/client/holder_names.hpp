@@ -18,7 +18,7 @@ inline constexpr std::string_view reservation_word = "for-";
   return name.starts_with("_c_") && name.size() > contender_label_at ? name.substr(contender_label_at) : "";
 }
 
-/// Whether the znode holds a lock without a session, as a reservation does, or is below such a znode.
+/// Whether the path is at or below a lock reservation, which is a persistent znode that holds a lock without a session.
 [[nodiscard]] inline bool holds_without_session(std::string_view path) {
   if (path.find("/_c_") == std::string_view::npos) return false;
   for (; path.size() > 1; path = parent_path(path)) {
@@ -40,9 +40,9 @@ inline constexpr std::size_t pause_key_at = std::string_view("pause-00000000-000
                                 (name.ends_with('s') || name.ends_with("-never")));
 }
 
-/// Whether the znode describes running processes, and so should not be copied like stored data. Besides ephemeral
-/// znodes, that is true of the persistent znodes of a lock reservation or an election pause, whose copies would block
-/// the copied lock or election.
+/// Whether the znode describes running processes, and so should not be copied like stored data. That is true of ephemeral
+/// znodes, and of the persistent znodes of a lock reservation or an election pause. A copy of those persistent znodes would
+/// block the lock or election in the target tree.
 [[nodiscard]] inline bool counts_as_ephemeral(std::string_view path, const stat_t& stat) {
   return stat.ephemeral_owner != 0 || holds_without_session(path) || belongs_to_pause(path);
 }

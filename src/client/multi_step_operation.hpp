@@ -30,12 +30,12 @@ namespace zkr::detail {
 /// flight. No write of the operation is applied after that, unless the operation's error has outcome::unknown.
 ///
 /// A derived class implements begin(). It sends requests with read() and write(), which retry them. For any other step, it
-/// gets a handler from step(), write_step() or machine_step(), and the options from remaining(). Only these handlers own the
-/// operation, so an executor that discards them frees it.
+/// gets a handler from step(), write_step() or machine_step(), and the options from remaining(). Only these handlers keep
+/// the operation alive, so the operation is freed if an executor discards them.
 template <typename T>
 class multi_step_operation : public std::enable_shared_from_this<multi_step_operation<T>> {
  public:
-  /// @param steps The steps run where the handlers of this handle do. Use on_step_strand() unless they call the application.
+  /// @param steps The steps run on this handle's strand. Pass on_step_strand(), unless the steps call application code.
   multi_step_operation(operations steps, std::string_view name, std::string path, call_options wait)
       : steps_(std::move(steps)),
         name_(name),
@@ -57,8 +57,8 @@ class multi_step_operation : public std::enable_shared_from_this<multi_step_oper
  protected:
   virtual void begin() = 0;
 
-  /// Calls `send` with a handler, and retries after a pause for as long as recipes::classify() returns `again`. `react`
-  /// gets the last result. A retry is sent after any requests that were sent during the pause.
+  /// Calls `send` with a handler, and retries after a pause for as long as recipes::classify() returns `again`. `react` gets
+  /// the last result. Requests that are sent during the pause overtake the retry.
   template <typename Answer, typename Send, typename React>
   void read(Send send, React react) {
     request<Answer, false>(std::move(send), std::move(react), 0);

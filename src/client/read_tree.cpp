@@ -20,8 +20,8 @@ bool path_before(const tree_node& a, const tree_node& b) noexcept {
 /// Reads a tree. It lists the children of each znode, which also returns the znode's stat, and then reads the data in
 /// batches.
 ///
-/// The data lengths in the stats give the size of each batch's reply in advance. A guess would not do, because an
-/// oversized reply breaks the connection, and because much data in flight delays the client's other calls.
+/// The stats contain the data lengths, so the size of each batch's reply is known in advance. The size matters because an
+/// oversized reply breaks the connection, and because large replies delay the client's other calls.
 class tree_reader final : public detail::multi_step_operation<std::vector<tree_node>> {
  public:
   tree_reader(const operations& client, std::string path, read_tree_options how, call_options wait)
@@ -143,7 +143,7 @@ class tree_reader final : public detail::multi_step_operation<std::vector<tree_n
     --known_;
   }
 
-  // Reads the stat of a znode that the client may not read. Servers before 3.9.2 allow that.
+  // Reads the stat of a znode whose ACL denies READ. Servers before 3.9.2 return the stat anyway.
   void look(const std::string& which) {
     auto on_looked = [this, which](const result<stat_t>& answer) {
       if (answer || answer.error().code() == errc::no_auth) {

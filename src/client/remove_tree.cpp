@@ -14,7 +14,7 @@ namespace {
 /// again if its deletion fails with `not_empty` or gets no reply, because another session may have created a child or
 /// recreated the znode. With `including_ephemerals`, the first pass is skipped, and znodes are read only in these two cases.
 ///
-/// If many znodes are ready, they share a transaction. The znodes of a rejected transaction are deleted one at a time.
+/// If many znodes can be deleted, they share a transaction. The znodes of a rejected transaction are deleted one at a time.
 class tree_remover final : public detail::multi_step_operation<void> {
  public:
   tree_remover(const operations& client, std::string path, tree_options how, call_options wait)
@@ -205,7 +205,8 @@ class tree_remover final : public detail::multi_step_operation<void> {
       return "the znode is a reservation, which holds its lock; call mutex::release_reserved or run zkr break";
     if (detail::belongs_to_pause(znode))
       return "the znode belongs to the pause of an election; call leader_election::resume or run zkr resume";
-    // A task's claim needs no check if the whole work queue is deleted, because the worker's znode then shows whether it is in use.
+    // Refuse to delete a task's claim, unless the whole work queue is deleted. In that case, the worker's znode is checked
+    // too, and shows whether the claim is in use.
     if (detail::may_be_task_claim(znode) && path().size() >= parent_path(znode).size())
       return "the znode is the claim of a task, which may be running; delete the whole queue";
     return {};
@@ -232,10 +233,10 @@ class tree_remover final : public detail::multi_step_operation<void> {
   const std::shared_ptr<detail::client_core> core_ = recipe_access::core(steps());
   const std::size_t window_ = detail::share_of_requests(steps(), how_.max_in_flight);
   std::size_t batches_ = 0;                       ///< The number of transactions in flight.
-  bool is_walking_ = !how_.including_ephemerals;  ///< Nothing is deleted before the walk has ended.
+  bool is_walking_ = !how_.including_ephemerals;  ///< True in the first pass, which only reads the tree.
   std::list<job> jobs_;
   std::vector<place> ready_;
-  std::vector<place> leaves_;  ///< The znodes without children that the walk has found.
+  std::vector<place> leaves_;  ///< The znodes without children that the first pass has found.
 };
 
 }  // namespace

@@ -10,8 +10,8 @@ struct client_options;
 
 namespace zkr::detail {
 
-/// The environment variables that the tool sets for the commands that it runs. The tool passes no others, and
-/// client_options::from_env() accepts them all.
+/// The complete list of environment variables that `zkr` sets for the commands that it runs. client_options::from_env()
+/// accepts all of them.
 inline constexpr auto passed_variables = std::to_array<std::string_view>(
     {"ZKR_ATTEMPT", "ZKR_CHECKPOINT_FILE", "ZKR_EVENT", "ZKR_FENCING_TOKEN", "ZKR_FILE", "ZKR_ID", "ZKR_NODE",
      "ZKR_OUTER_CONFIG", "ZKR_OUTER_NODES", "ZKR_PARTITION", "ZKR_PATH", "ZKR_SCHEDULED", "ZKR_SCHEDULED_MS",
@@ -29,7 +29,7 @@ inline constexpr auto passed_variables = std::to_array<std::string_view>(
 
 /// Whether client_options::from_uri() knows an option with this name.
 [[nodiscard]] bool is_client_option(std::string_view name);
-/// Sets such an option, without validating the others. Returns null, or an error message about the value.
+/// Sets one option by its URI name, without validating the others. Returns null, or an error message about the value.
 [[nodiscard]] const char* set_client_option(client_options& of, std::string_view name, std::string_view value);
 
 }  // namespace zkr::detail

@@ -54,14 +54,15 @@ class path_maker final : public multi_step_operation<void> {
     if (outstanding() == 0) conclude();
   }
 
-  // Decides the result after all creates have replied. The errors of ancestors count only if the create of the full
-  // path has failed with no_node. Otherwise they mean nothing: Apache checks the ACL first, so the create of an
-  // existing ancestor may fail with no_auth instead of node_exists.
+  // Decides the result after all creates have replied. An ancestor's error matters only if the create of the full path has
+  // failed with no_node. Apache checks the ACL first, so the create of an existing ancestor may harmlessly fail with no_auth
+  // instead of node_exists.
   void conclude() {
     if (!problems_.back()) return succeed({});
     if (lost_) return look();
     for (auto one = problems_.rbegin(); one != problems_.rend(); ++one) {
-      // Start again: this ancestor was created after its child's create, or was deleted since.
+      // This ancestor exists, but its child's create has failed with no_node. So the ancestor was created too late, or was
+      // deleted in between. Start again.
       if (!*one) return look();
       if ((*one)->code() != errc::no_node) return fail(**one);
     }

@@ -48,7 +48,7 @@ struct watchdog_state {
   const operations client;
   const duration timeout;
   const watchdog_scope scope;
-  /// The candidate's limit. With watchdog_scope::while_leading, it expires only through watchdog::fail().
+  /// The deadline for being a candidate. With watchdog_scope::while_leading, only watchdog::fail() makes it expire.
   const std::shared_ptr<grant_limit> candidate;
   std::mutex mutex;
   std::vector<std::weak_ptr<grant_limit>> terms;  // guarded by mutex
@@ -102,7 +102,7 @@ void watchdog::feed() const noexcept {
 
 void watchdog::fail() const noexcept {
   if (!state_ || state_->origin.inherited()) return;
-  // Expire `candidate` first. A concurrent begin_term() then either sees that, or adds its term in time for move_terms_to().
+  // Expire `candidate` first. A concurrent begin_term() then either sees the expiry, or adds its term before move_terms_to() runs.
   state_->candidate->move_to(detail::grant_limit::passed);
   state_->move_terms_to(detail::grant_limit::passed);
 }

@@ -143,7 +143,7 @@ class node_watcher final : public subscription_state,
             .watch_owner = wanted()};
   }
 
-  /// Returns the owner of the watches, which expires when the subscription is cancelled.
+  /// Returns the value for read_options::watch_owner. It expires when the subscription is cancelled.
   [[nodiscard]] std::weak_ptr<const void> wanted() const {
     const std::scoped_lock lock(wanted_mutex_);
     return wanted_;

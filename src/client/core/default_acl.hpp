@@ -6,8 +6,8 @@
 #include "zkrecipes/client_options.hpp"
 
 // A client with credentials must set client_options::default_acl, because no default is safe. The open ACL would leak its
-// data, and creator_all_acl() would lock out its peers. The client checks this as soon as it gets credentials, because a
-// standby may not create its first znode until a failover.
+// data, and creator_all_acl() would lock out its peers. The client checks the option as soon as it gets credentials. A check
+// at the first create could come too late, because a standby may create nothing until a failover.
 namespace zkr::detail {
 
 /// Whether the options give the client an identity other than its address.
@@ -17,8 +17,8 @@ namespace zkr::detail {
 [[nodiscard]] std::optional<error> why_refuse_credentials(std::string_view operation, const client_options& options,
                                                           const auth_entry& entry);
 
-/// Checks the options as connect() does. client_options::validate() accepts a missing `default_acl`, because a program may
-/// add it to the result of from_uri() or from_env().
+/// Checks the options as connect() does, which includes that credentials come with a `default_acl`. client_options::validate()
+/// omits that check, because a program may still set `default_acl` after from_uri() or from_env().
 [[nodiscard]] result<void> validate_for_connect(const client_options& options);
 
 }  // namespace zkr::detail

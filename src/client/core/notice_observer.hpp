@@ -7,10 +7,10 @@
 
 namespace zkr::detail {
 
-/// An observer that also receives the transport's notices, so that the tool need not recognize log lines.
+/// An observer that also receives the transport's events as enum values, so that `zkr` need not parse log lines.
 class notice_observer : public observer {
  public:
-  /// The rules of observer's functions apply. `line` describes the event in the words of the log.
+  /// The same rules apply as for the functions of zkr::observer. `line` is the event's log message.
   virtual void on_notice(transport::notice what, std::string_view line) = 0;
 };
 

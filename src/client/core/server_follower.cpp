@@ -55,7 +55,7 @@ class server_follower final : public session_listener, public std::enable_shared
     send(*client, one, {}, {.where = client->inner_strand(), .internal = true}, {});
     if (std::exchange(waits_, true)) return;
     auto& clock = client->runtime().clock();
-    // A timer that owned the strand would keep the runtime's threads alive after the client has ended.
+    // The timer holds the strand weakly. Otherwise it would keep the runtime's threads alive after the client has ended.
     clock.schedule(clock.now() + between_looks, [weak = weak_from_this(), on = std::weak_ptr(client->inner_strand())] {
       const auto strand = on.lock();
       if (!strand) return;
@@ -79,7 +79,7 @@ class server_follower final : public session_listener, public std::enable_shared
           "follow_servers: keeping the current servers, because the ensemble's configuration does not "
           "list a TLS port for each server; ZooKeeper 3.9 and earlier never do");
     }
-    // A simulation has neither threads nor a real network.
+    // may_block() is false in a simulation, which has neither the threads nor the real network to probe the servers.
     if (!listed || !client->runtime().may_block() || text == followed_) return;
     if (std::exchange(busy_, true)) {
       look_again_ = true;
@@ -90,7 +90,7 @@ class server_follower final : public session_listener, public std::enable_shared
     const bool is_new = followed_.empty() || version_of(text) != version_of(followed_);
     // If TLS verifies host names, keep the user's servers, because the certificates may match only those names.
     const bool may_remove = is_new && !(tls && tls->check_names);
-    // Name lookups and probes take time. The thread does not keep the client alive meanwhile.
+    // Name lookups and probes block, so `change` runs on a thread of its own. That thread holds the client only weakly.
     auto change = [weak = weak_from_this(), to = client_, current = client->read(&session_manager::servers),
                    listed = *std::move(listed), text, may_remove] {
       auto chosen = choose_followed_servers(current, listed, may_remove);

@@ -20,7 +20,8 @@ enum class shutdown_phase : std::uint8_t {
 };
 
 /// The part of the core that tracks the progress of a close. It counts the *accepted work*: the writes that recipes have
-/// accepted from the application and have not stored yet. The core runs the returned tasks without its lock.
+/// accepted from the application and have not stored yet. Some functions return callbacks, which the core runs after it has
+/// released its lock.
 class shutdown_state {
  public:
   using task = unique_function<void()>;
@@ -35,7 +36,7 @@ class shutdown_state {
     if (std::exchange(phase_, next) == shutdown_phase::open) began_ = now;
   }
 
-  /// @param on_close Tells work that would not end by itself to finish now. It may be empty. See take_close_callbacks().
+  /// @param on_close Is called when the client closes, to finish work that would not end by itself. It may be empty.
   [[nodiscard]] ticket add_work(task on_close) {
     work_.emplace(++last_ticket_, std::move(on_close));
     return last_ticket_;

@@ -11,7 +11,7 @@
 #include "client/core/typed_call.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 
-// Helpers that turn an operation into a call, in its blocking and its asynchronous form.
+// Helpers that build and submit the `call` object of a client operation, for its blocking and its asynchronous form.
 namespace zkr::detail {
 
 /// Where and how a call's result is delivered.
@@ -20,7 +20,7 @@ struct delivery {
   std::shared_ptr<strand> watches = nullptr;  ///< Where the handler of a one-shot watch runs.
   std::uint64_t generation = 0;
   bool internal = false;
-  bool blocking = false;  ///< The call waits instead of failing with `overloaded`.
+  bool blocking = false;  ///< At `max_in_flight`, the call waits instead of failing with `overloaded`.
 };
 
 template <typename T, typename Encode, typename Decode>

@@ -29,7 +29,7 @@ error companion_failure(const std::string& what, int number) {
                          what + ": " + std::generic_category().message(number));
 }
 
-/// Returns the variables that configure the libraries which the companion uses. None of them holds a secret.
+/// Returns the environment of the companion process: only the variables that configure its libraries. None holds a secret.
 std::vector<std::string> companion_environment() {
   constexpr std::array prefixes{
       "LD_LIBRARY_PATH=", "KRB5",         "GSS_MECH_CONFIG=", "SSL_CERT_FILE=", "SSL_CERT_DIR=", "OPENSSL_",

@@ -20,15 +20,15 @@ class companion {
  public:
   /// Starts the process and waits until it is ready, which takes a few milliseconds.
   ///
-  /// @param all_clear  if it is not -1, the read end of a pipe. After the death of this process, the companion then also
-  ///                   waits for a byte from the pipe. It leaves the session open if the pipe is closed without one.
+  /// @param all_clear  the read end of a pipe, or -1. With a pipe, the companion closes the session only after this process
+  ///                   has died and a byte has arrived. If the pipe is closed without a byte, the session stays open.
   /// @return nullptr if this process is PID 1, because the kernel would kill the companion together with it.
   /// @par Errors  unsupported: the program is missing or unsuitable, or the kernel has no pidfds. io_error: other failures.
   [[nodiscard]] static result<std::shared_ptr<companion>> start(const client_options& options, int all_clear = -1);
 
   companion(descriptor socket, const client_options& options);
 
-  /// Passes on a `connected` event. @return false if the companion has exited or does not read its socket.
+  /// Sends the session's ID and password. @return false if the companion has exited or does not read its socket.
   [[nodiscard]] bool set_session(const transport::session_event& connected);
   /// @param hosts  the server list, without a chroot.
   void set_servers(const std::string& hosts);

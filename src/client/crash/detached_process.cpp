@@ -11,8 +11,8 @@
 
 #include "core/platform/system_calls.hpp"
 
-// The children borrow the memory and the thread-local variables of the suspended caller. They therefore run no
-// instrumented code, and call nothing but system calls.
+// The cloned child processes share the memory and the thread-local variables of the suspended caller. Their code therefore
+// has no sanitizer instrumentation, and makes only system calls.
 #if __has_attribute(disable_sanitizer_instrumentation)
 #define ZKRECIPES_NOT_INSTRUMENTED \
   __attribute__((disable_sanitizer_instrumentation, no_sanitize("address", "undefined")))

@@ -9,8 +9,8 @@
 
 namespace zkr::detail {
 
-/// The file of client_options::session_file, which stays locked for as long as its client is open.
-/// Its record is a session ticket. The member functions are thread-safe.
+/// The file of client_options::session_file, which stays locked for as long as its client is open. The file stores a session
+/// ticket. The member functions are thread-safe.
 class session_record {
  public:
   /// Creates or opens the file, and locks it.

@@ -7,8 +7,7 @@
 namespace zkr::detail {
 namespace {
 
-// A scope runs at most this many deferred tasks itself. It posts the rest to the scheduler, so that its thread is not
-// delayed.
+// The destructor of deferred_work runs at most this many tasks, and posts the rest to the scheduler to limit the delay.
 constexpr std::size_t most_pieces = 16;
 
 }  // namespace

@@ -100,9 +100,9 @@ void dispatcher::post_to_loss_thread(unique_function<void()> task) {
   post_counted(runtime().loss_clock(), &counts::loss_tasks, std::move(task));
 }
 
-// The scheduler and the loss thread may be in the middle of handling a timer or a reply, which work_count does not
-// count. So this function posts a counted task to each of the two threads. That task runs after the handling, and
-// after_last_task() therefore waits for the handling too.
+// The scheduler and the loss thread may each be handling a timer or a reply, and work_count does not count such work. So
+// this function posts a counted task to both threads. Each task runs after its thread's current work, so after_last_task()
+// waits for that work too.
 void dispatcher::complete_open_soon(std::weak_ptr<void> owner) {
   post_to_loss_thread({});
   post_counted(runtime().clock(), &counts::tasks, [this, work = work_, owner = std::move(owner)] {
@@ -172,8 +172,8 @@ bool dispatcher::await_handlers(time_point deadline) {
 }
 
 void dispatcher::retire() noexcept {
-  // The library's internal work must not block. It destroys only clients that the application no longer owns, so it
-  // need not wait.
+  // Do not wait if the library's internal work destroys the client, because that work must not block. Such work destroys
+  // only clients that the application no longer owns.
   if (in_internal_work()) return;
   const auto fresh_deadline = [this] { return deadline_after(boot_clock::now(), shutdown_wait()); };
   const bool transports_ended = [&] {
@@ -194,8 +194,8 @@ void dispatcher::retire() noexcept {
   const auto all = strands_;
   lock.unlock();
   if (handlers_ended) {
-    // Another thread may just have started a call. Finish that call's internal work now, because the loop below
-    // detaches the executor on which the call's handler has to run.
+    // Another thread may just have started a call. Finish the call's internal work now, while the call's handler can still
+    // run on its executor. The loop below detaches all strands from their executors.
     for (const auto& one : {inner_strand_, step_strand_}) (void)one->detach(fresh_deadline());
     (void)await_tasks(fresh_deadline());
   }

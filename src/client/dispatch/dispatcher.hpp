@@ -20,7 +20,7 @@ class dispatcher {
   /// Takes the ownership of the threads out of `options`, and gives the options an observer if they have none.
   explicit dispatcher(client_options& options);
 
-  /// Returns the strand of an executor on this client. Null stands for the client's own executor.
+  /// Returns the strand through which this client runs handlers on `where`. Null means the client's default executor.
   [[nodiscard]] std::shared_ptr<strand> strand_of(executor* where);
   /// Creates a strand that runs inside strand_of(where), and returns it as an executor. Until remove_nested_strand() is
   /// called, passing that executor to strand_of() returns the new strand.
@@ -40,7 +40,7 @@ class dispatcher {
   /// Completes the pending operations of a closed client, after its recipes have reported their own errors.
   /// @param owner The object that owns the dispatcher. If it has been destroyed meanwhile, nothing is completed.
   void complete_open_soon(std::weak_ptr<void> owner);
-  /// Calls completion::drop_handler() for all open work. Returns false if there was none.
+  /// Destroys the handlers of all pending operations, for the end of a simulation. Returns false if none was pending.
   bool drop_open() noexcept;
   /// Runs a task on the loss thread, which fires at_risk() and lost(). Closing the client and retire() wait for the task.
   void post_to_loss_thread(unique_function<void()> task);
@@ -50,12 +50,12 @@ class dispatcher {
   void retire() noexcept;
   [[nodiscard]] bool is_retired() const noexcept { return retired_; }
 
-  /// Whether this thread is doing the internal work of any client, and so must not wait for one.
+  /// Whether this thread is doing the internal work of any client. Such a thread must not wait for a client.
   [[nodiscard]] bool in_internal_work() const noexcept;
   /// How long a shutdown waits for servers or handlers that do not respond.
   [[nodiscard]] duration shutdown_wait() const noexcept;
 
-  /// Whether the application has given an observer. Otherwise the client skips the reports that cost time.
+  /// Whether the application has set an observer. Without one, the client skips the reports that are costly to prepare.
   [[nodiscard]] bool is_observed() const noexcept { return is_observed_; }
 
  private:

@@ -8,9 +8,9 @@
 namespace zkr::detail {
 
 /// Limits how long the loss thread, which fires at_risk() and lost(), waits for a closing client. Without any wait, the
-/// process could exit before the close request is sent. But while the thread waits, it cannot fire the tokens of other
-/// clients. All such waits therefore share a budget of 200 ms per second. One wait may use half of the remaining
-/// budget, so that a client whose server is silent leaves time for the next client.
+/// process could exit before the close request is sent. But while the thread waits, it cannot fire these tokens for other
+/// clients. All such waits therefore share a budget of 200 ms per second. One wait may use half of the remaining budget, so
+/// that a client whose server is silent leaves time for the next client.
 class loss_thread_wait {
  public:
   loss_thread_wait() noexcept {

@@ -70,7 +70,8 @@ class threaded_runtime final : public runtime, public std::enable_shared_from_th
                                    mark<thread_role::internal>};  // libzookeeper blocks one thread for each close.
 };
 
-/// Keeps the threads of a runtime running. The runtime itself lives on while a handle of a destroyed client refers to it.
+/// Stops a runtime's threads when it is destroyed. The runtime object may live longer, because handles of a destroyed client
+/// can still refer to it.
 class thread_owner {
  public:
   thread_owner() = default;

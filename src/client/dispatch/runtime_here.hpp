@@ -16,8 +16,8 @@ namespace zkr::detail {
 
 /// What a thread does for the clients of any runtime.
 enum class thread_role : std::uint8_t {
-  application,  ///< An application thread, or a handler thread that is replaced if a handler blocks.
-  internal,     ///< It is a scheduler or a reaper.
+  application,  ///< An application thread, or a thread of the pool for handlers, which grows if a handler blocks.
+  internal,     ///< The scheduler's thread, or a reaper thread, which closes transports.
   loss,
 };
 [[nodiscard]] thread_role thread_role_here() noexcept;

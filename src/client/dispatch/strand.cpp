@@ -118,7 +118,8 @@ void strand::report_idle(std::unique_lock<std::mutex>& lock) {
   }
 }
 
-// Releases `lock`. If no work is left, the strand no longer counts as a task, and a detached strand releases `needs_`.
+// Releases `lock`. If the strand has no work left, it is removed from its work_count. If it is also detached, it releases
+// the object in `needs_`.
 void strand::leave(std::unique_lock<std::mutex> lock) {
   if (has_work() || origin_.inherited()) return;
   const auto released = detached_ ? std::move(needs_) : nullptr;
@@ -150,8 +151,8 @@ void strand::kick() {
   if (!hand_to_executor()) drain();
 }
 
-// Destroys the queued tasks without running them. The destructor of a task may push another task, which is dropped too.
-// A detached strand would otherwise run the new task inside that destructor.
+// Destroys the queued tasks without running them. If a task's destructor pushes a new task, the loop drops the new task too.
+// On a detached strand, the new task would otherwise run inside that destructor.
 void strand::drop() {
   std::unique_lock lock(mutex_);
   while (serving_ == 0 && !waiting_.empty()) {
@@ -166,7 +167,7 @@ void strand::drop() {
 }
 
 void strand::run_batch(std::unique_lock<std::mutex>& lock) {
-  constexpr std::size_t few_handlers = 4;  // Up to this many handlers send their requests at once, without batching.
+  constexpr std::size_t few_handlers = 4;  // With more handlers than this, their requests are sent in a batch.
   ZKRECIPES_EXPECT(!is_running_ && running_.empty());
   is_running_ = true;
   running_.swap(waiting_);

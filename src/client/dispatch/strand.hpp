@@ -46,7 +46,7 @@ class work_count {
     --(now_.*which);
     changed_.notify_all();
   }
-  /// Calls `then` when the last task of either kind finishes. The caller must be such a task.
+  /// Calls `then` when `tasks` and `loss_tasks` are about to reach zero. The caller must be one of these counted tasks.
   void after_last_task(unique_function<void()> then) {
     const std::scoped_lock lock(mutex_);
     then_ = std::move(then);
@@ -74,10 +74,10 @@ class strand final : public executor, public std::enable_shared_from_this<strand
  public:
   using report = std::function<void(std::string_view what)>;
 
-  /// @param where         kept alive until the last piece of work is done, which may outlive the client that made it.
+  /// @param where         the executor. The strand keeps it alive until the last task is done, even if the client is gone.
   /// @param on_exception  receives the exceptions that the work throws.
-  /// @param needs         kept alive until the strand is detached and idle.
-  /// @param counted_in    if it is not null, it counts the strand as one task for as long as the strand has work.
+  /// @param needs         an object that the strand keeps alive until the strand is detached and idle.
+  /// @param counted_in    an optional counter, in which the strand counts as one task while the strand has work.
   strand(std::shared_ptr<executor> where, report on_exception, std::shared_ptr<void> needs = nullptr,
          std::shared_ptr<work_count> counted_in = nullptr)
       : where_(std::move(where)),
@@ -94,16 +94,16 @@ class strand final : public executor, public std::enable_shared_from_this<strand
   }
   /// A strand can be the executor of another strand.
   void execute(unique_function<void()> work) override { run(std::move(work)); }
-  /// Calls `start` with a completion function, and runs the strand's work on this thread until any thread calls that
-  /// function. Meanwhile the executor starts none of the work.
+  /// Calls `start` with a completion callback. Until some thread calls that callback, serve() blocks and runs the strand's
+  /// tasks on the calling thread. Meanwhile the executor starts none of the strand's tasks.
   void serve(unique_function<void(unique_function<void()>)> start);
 
   /// Returns true if this thread is running the strand's work.
   [[nodiscard]] bool runs_here() const noexcept;
   /// Calls `then` as soon as all work has run or was dropped, which may be inside this call. `then` must not run user code.
   void when_idle(unique_function<void()> then);
-  /// Stops using the executor. If the executor already has a task of this strand, that task still runs all waiting work.
-  /// Otherwise kick() runs the work itself. Returns false if a call into the executor is still running at the deadline.
+  /// Stops posting to the executor, so that kick() runs later work on its caller's thread. A task that was already posted
+  /// still runs all queued work. Returns false if a call into the executor has not returned by the deadline.
   [[nodiscard]] bool detach(time_point deadline);
 
  private:

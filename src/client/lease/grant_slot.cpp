@@ -5,7 +5,7 @@
 #include "client/lease/grant_state.hpp"
 #include "zkrecipes/turn.hpp"
 
-// Handles that show a grant without owning it.
+// Handles that refer to a grant, but do not release it when they are destroyed.
 namespace zkr {
 namespace {
 

@@ -11,8 +11,8 @@ void lease::history::add(const link& one, duration least_step) noexcept {
   if (size_ > 0) {
     const link& last = links_[size_ - 1];
     if (one.touched <= last.touched) return;  // The new entry proves no more than the last.
-    // Skip an entry that is close to the last one. A busy client would otherwise evict the older entries, which
-    // renewals need.
+    // Skip an entry that is less than `least_step` newer than the last. A busy client would otherwise fill the history, and
+    // evict the older entries that renewals need.
     if (one.touched - last.touched < least_step) return;
   }
   if (size_ == capacity) {
@@ -40,7 +40,7 @@ void lease::apply(const settings& given) noexcept {
   first_transactions_.clear();
 }
 
-// The lease counts from the submission, because the server may have seen the request at any time before its reply.
+// The lease counts from the time at which the request was submitted, because the server may have seen it as early as that.
 void lease::extend(time_point touched) noexcept {
   if (touched == time_point::min()) return;
   valid_until_ = std::max(valid_until_, touched + settings_.timeout - settings_.margin);
@@ -55,7 +55,7 @@ void lease::session_created(const settings& given, time_point handshake_submitte
 void lease::reattached(const settings& given, time_point handshake_submitted) noexcept {
   const bool is_shorter = given.timeout < settings_.timeout;
   apply(given);
-  // From this handshake on, the servers count with the shorter timeout, whatever they had negotiated before.
+  // If this handshake has negotiated a shorter timeout, the servers apply it at once, so the lease must shrink to match.
   if (is_shorter) valid_until_ = std::min(valid_until_, handshake_submitted + settings_.timeout - settings_.margin);
   reattach_submitted_ = handshake_submitted;
 }
@@ -92,16 +92,14 @@ duration lease::spacing() const noexcept {
   return settings_.timeout / (settings_.tick_is_quarter ? 8 : 4) + milliseconds(20);
 }
 
-// With a long session timeout, the client renews four times per spacing(). Between renewals, it then uses up only one
-// spacing and two intervals of the lease, instead of two spacings. That saves as much lease time as setting the option
-// `tick_time`, which halves the spacing.
+// With a long session timeout, the client renews four times per spacing(). The lease then has to last for only 1.5 spacings
+// instead of 2, which leaves as much of the lease as the option `tick_time` does.
 duration lease::interval() const noexcept {
   return settings_.timeout >= long_timeout && !settings_.tick_is_quarter ? spacing() / 4 : spacing();
 }
 
-// A renewal extends the lease from the submission of the previous renewal, which is one spacing old by then. Another
-// spacing passes until the next renewal, so two spacings are used up. A further 1/32 of the timeout is subtracted,
-// because `requests_` keeps only one request in each such period.
+// Each renewal counts from the previous renewal, which is one spacing old. The lease must then last for another spacing,
+// until the next renewal. T/32 is subtracted too, because `requests_` remembers only one request per T/32.
 duration lease::reserve() const noexcept {
   return std::max(duration::zero(), settings_.timeout - settings_.margin - 2 * spacing() - settings_.timeout / 32);
 }
@@ -128,8 +126,8 @@ time_point lease::renewable_at(time_point now) const noexcept {
   return no_deadline;
 }
 
-// Simulates the coming renewals. Each acknowledged request can extend the lease one spacing() after its reply. Such an
-// extension counts only if more than `least` of the lease is still left at that time.
+// Simulates the coming renewals. Each acknowledged request can extend the lease one spacing() after its reply. The extension
+// is ignored if no more than `least` of the lease is left by then.
 bool lease::can_keep(time_point now, duration least) const noexcept {
   if (valid_until_ <= now + least) return false;
   auto until = std::max(valid_until_, reattach_submitted_ + settings_.timeout - settings_.margin);

@@ -37,7 +37,7 @@ class lease {
   /// then sends only slightly more renewals per second than a client with the default timeout.
   static constexpr duration long_timeout = std::chrono::seconds(30);
 
-  /// Starts the lease of a new session. The leader has committed its creation, so the handshake alone is a proof.
+  /// Starts the lease of a new session. The lease counts from the handshake, because the leader has committed the session.
   void session_created(const settings& given, time_point handshake_submitted) noexcept;
   /// The session has been resumed on a new connection. The first transaction that is acknowledged on it extends the
   /// lease, counted from the handshake. If the server has negotiated a shorter T, the lease may shrink at once.
@@ -67,15 +67,15 @@ class lease {
   /// Returns the earliest time from `now` on at which transactions can extend the lease. Returns no_deadline if no
   /// acknowledged request is recent enough to base a renewal on.
   [[nodiscard]] time_point renewable_at(time_point now) const noexcept;
-  /// Whether the requests that are already acknowledged allow renewals that keep more than `least` of the lease left for the
-  /// next spacing(). Later times need no test, because renewals can then count from a request that is sent at `now`.
+  /// Whether renewals can keep more than `least` of the lease left during the next spacing(), using only the requests that
+  /// are already acknowledged. After that time, a renewal can count from a request that is sent at `now`.
   [[nodiscard]] bool can_keep(time_point now, duration least) const noexcept;
 
  private:
   static constexpr std::size_t capacity = 48;
 
-  /// An acknowledged step of a renewal: either the initial request (j), or the first transaction (k1) together with the
-  /// latest request that it confirms.
+  /// An acknowledged request that a later renewal can build on. It is either a request j, or a transaction k1 together with
+  /// the latest j that it confirms. The top of this file defines j and k1.
   struct link {
     time_point touched;  ///< When the initial request (j) was submitted.
     time_point acked;    ///< When the reply to this link's own request arrived.

@@ -9,9 +9,9 @@
 namespace zkr::detail {
 namespace {
 
-/// A session timeout of at least this length, which is the default, needs no probe. It is safe for any tickTime up to 10 s.
+/// The default session timeout. It is safe for any tickTime up to 10 s, so from this length on, the client does not probe.
 constexpr duration unprobed_timeout = std::chrono::seconds(20);
-/// Limits the probes per connection while no grant waits for them, because a server may never reply to `conf`.
+/// The most failed probes on one connection, unless a grant waits for the result. A server may never reply to `conf`.
 constexpr int max_optional_probes = 3;
 
 }  // namespace

@@ -9,7 +9,7 @@
 
 namespace zkr::detail {
 
-/// Decides whether the settings allow a lease, and when to probe the servers for that. It does no I/O.
+/// Decides whether the session timeout and the margin allow a lease, and when to probe the servers' tickTime. It does no I/O.
 class lease_premises {
  public:
   explicit lease_premises(std::optional<duration> stated_tick) : stated_tick_(stated_tick) {}
@@ -33,7 +33,7 @@ class lease_premises {
   [[nodiscard]] std::string refusal(const lease& of, time_point now) const;
 
   /// Returns true if the caller must start a probe now.
-  /// @param is_needed  Whether a contender or a grant depends on it. Otherwise, a probe that has failed is not repeated.
+  /// @param is_needed  Whether the client has a contender or a grant. If not, a failed probe is not repeated.
   [[nodiscard]] bool take_probe(duration timeout, time_point now, bool is_needed) noexcept;
   void probed(duration timeout, const tick_verdict& verdict, time_point now);
 
@@ -47,7 +47,7 @@ class lease_premises {
   bool is_probing_ = false;
   duration proven_from_ = duration::max();  ///< The shortest timeout that a probe has found sound.
   int failures_ = 0;                        ///< Probes in a row that have not succeeded on this connection.
-  std::string refusal_;                     ///< It is empty unless the last verdict was `too_short` or `untold`.
+  std::string refusal_;                     ///< The error message if a probe's verdict was `too_short` or `untold`.
   time_point refuses_until_ = time_point::min();
   time_point next_probe_ = time_point::min();
 };

@@ -10,9 +10,9 @@ namespace zkr::detail {
 /// clock.
 ///
 /// The client leaves after T/3. If holders would be warned before the next server has renewed their lease, it leaves
-/// earlier: 3/20 T before the warning, provided that the server has had T/20 to answer. If the whole ensemble is slow,
-/// no server is better. Until a server has answered promptly, the next move therefore waits for T, and that interval
-/// doubles with each move, up to 16 T. It starts again at T after a further interval without a move.
+/// earlier: 3/20 T before the warning, provided that the server has had T/20 to answer. Moving does not help if the whole
+/// ensemble is slow, so the client backs off until a server answers promptly. The pause between moves starts at T, and
+/// doubles with each move, up to 16 T. It returns to T if no move was needed for twice the current pause.
 class stall_rule {
  public:
   /// @param sent   when the unanswered heartbeat was sent.
@@ -28,7 +28,7 @@ class stall_rule {
     return std::max(at, not_before_);
   }
 
-  /// Restarts the server's time to answer, because it has sent part of a reply that precedes the heartbeat's reply.
+  /// Restarts the wait for the heartbeat's reply, because the server is still sending the reply to an earlier request.
   void heard(time_point now) noexcept { heard_ = now; }
 
   /// Records that the client has left the server.

@@ -92,7 +92,7 @@ class tick_probe : public std::enable_shared_from_this<tick_probe> {
   const duration timeout_;
   std::optional<duration> tick_;
   unique_function<void(tick_verdict)> done_;
-  bool has_replied_ = false;  ///< The server has replied to `conf` while it was serving.
+  bool has_replied_ = false;  ///< `conf` has got a reply other than "not currently serving".
   std::shared_ptr<wire::stream> stream_;
   std::string received_;
   void (tick_probe::*then_)(const std::string&) = nullptr;

@@ -10,8 +10,8 @@ namespace zkr::detail {
 /// because each handshake with the session's ID keeps the session from expiring.
 [[nodiscard]] constexpr duration period_of_attempts(duration session_timeout) noexcept { return session_timeout / 2; }
 
-/// Whether the next request to close a session is sent without credentials. Few servers need credentials for a close, and
-/// bad credentials would end the connection before the close. So only every second request carries them.
+/// Whether the next request to close a session is sent without credentials. Few servers need credentials for a close, and bad
+/// credentials would end the connection before the close. The requests therefore alternate, and the first has no credentials.
 [[nodiscard]] constexpr bool closes_anonymously(unsigned earlier_requests) noexcept {
   return earlier_requests % 2 == 0;
 }

@@ -17,12 +17,12 @@ struct session_identity {
   duration timeout = duration::max();
 };
 
-/// A session that the client has to close or to resume before it goes on: one that it has given up, or that of another
-/// process. The class decides when the client may send this session's ID to a server. It does no I/O.
+/// A session that the client must close or resume before it does other work. Either the client has abandoned the session, or the
+/// session comes from another process. The class decides when the client may send this session's ID to a server. It does no I/O.
 ///
-/// A server renews a session with every handshake that names it, even if the reply never arrives or the login fails. The
-/// client therefore names the session only for a short period after a server has answered. At other times it *probes*: it
-/// asks for a new session, which it closes at once. See docs/design/sessions.md.
+/// Every handshake with the session's ID renews the session, even if the reply never arrives or the login fails. The client
+/// therefore sends the ID only for a short period after a server has answered. At other times the client *probes* for a
+/// working server: it asks for a new session, and closes that session at once. See docs/design/sessions.md.
 class earlier_session {
  public:
   enum class aim : std::uint8_t { close, resume };
@@ -36,7 +36,7 @@ class earlier_session {
   }
   /// Decides whether the next transport asks for this session, or only probes the servers with a new, throwaway session.
   void begin_transport(time_point now) noexcept { probing_ = now >= period_ends_; }
-  /// Records a request to close the session, which the servers still have. Only the next handshake shows whether it has worked.
+  /// Records a request to close the session. Only the next handshake shows whether the session has really ended.
   void close_requested() noexcept { ++close_requests_; }
 
   [[nodiscard]] const session_identity& identity() const noexcept { return identity_; }
@@ -53,8 +53,8 @@ class earlier_session {
   }
 
  private:
-  /// The client gives up after this many periods of attempts. Their total length is at least the session timeout plus
-  /// one tick, which is the time in which the session would have expired by itself.
+  /// The client gives up after this many periods of attempts. The periods add up to at least the session timeout plus one
+  /// tick, so a session that no attempt has reached has expired by then.
   static constexpr unsigned most_periods = 3;
   static constexpr unsigned most_close_requests = 20;
 

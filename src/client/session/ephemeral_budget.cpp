@@ -79,8 +79,8 @@ bool ephemeral_budget::remove(std::string_view path) {
 
 bool ephemeral_budget::begin_recount(std::size_t bytes, time_point submitted, time_point now) {
   if (bytes > limit_ || submitted <= state_.recounted_at) return false;
-  // The rate limit starts afresh after a pause, or if the last recount freed more than an eighth of the budget. It took
-  // many creates to fill that space again, so another recount adds little load in comparison.
+  // Reset the rate limit after an idle time, or if the last recount freed more than an eighth of the budget. Many creates
+  // have filled that space again since, so one more recount adds little to their load.
   if (state_.rested_at < now || state_.freed > limit_ / 8) state_.rested_at = now;
   if (state_.rested_at > now + (recount_burst - 1) * recount_interval) return false;
   state_.rested_at += recount_interval;

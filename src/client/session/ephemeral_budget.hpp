@@ -87,8 +87,8 @@ class ephemeral_budget {
     std::size_t asked = 0;
     std::size_t freed = 0;  ///< The bytes that the latest recount has freed.
     time_point recounted_at = time_point::min();
-    /// Limits the rate of recounts. Each recount adds one interval to this time, and no recount starts while it is too
-    /// far ahead.
+    /// Limits the rate of recounts. Each recount adds `recount_interval` to this time. No recount starts while this time is
+    /// too far in the future.
     time_point rested_at = time_point::min();
   };
 

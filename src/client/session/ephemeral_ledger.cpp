@@ -37,8 +37,8 @@ std::size_t ephemeral_cost(const wire::request& request, const ephemeral_budget&
 }
 
 // Returns the limit on the total size of the session's ephemeral paths. The server logs these paths in one transaction,
-// which must fit into its jute.maxbuffer. A lowered max_request_bytes suggests a lowered jute.maxbuffer. The limit then
-// stays below max_request_bytes, by the difference between the defaults of max_request_bytes and max_ephemeral_bytes.
+// which must fit into jute.maxbuffer. If the user has lowered max_request_bytes, jute.maxbuffer is probably lower too. The
+// limit then stays as far below max_request_bytes as it does with the default options.
 std::size_t ephemeral_limit(const client_options& options) noexcept {
   const client_options defaults;
   if (options.max_request_bytes >= defaults.max_request_bytes) return options.max_ephemeral_bytes;
@@ -147,9 +147,8 @@ void ephemeral_ledger::count_create(const wire::create_request& create, bool is_
   creates_in_doubt_ = creates_in_doubt_ || made == nullptr;
   expects_late_copy_ = expects_late_copy_ || (made == nullptr && is_of_recipe);
   const bool sequential = is_ephemeral_sequential(create);
-  // A recipe uses only one znode per prefix if the prefix contains its UUID. A retry with such a prefix therefore
-  // replaces the create whose reply was lost, and is not counted in addition. With any other prefix, every create stays
-  // counted until its recipe calls disown().
+  // If the prefix contains a recipe's UUID, the recipe uses only one znode with that prefix. The budget then counts a retry
+  // instead of the create whose reply was lost. With any other prefix, every create stays counted until the recipe calls disown().
   const bool is_unique = sequential && is_of_recipe && recipe_znodes_.is_marked(create.path);
   if (is_unique) budget_.remove_unnamed(create.path);
   if (sequential && made == nullptr) {
@@ -160,8 +159,8 @@ void ephemeral_ledger::count_create(const wire::create_request& create, bool is_
   if (!is_of_recipe) {
     recipe_znodes_.disown(path);
   } else if (made != nullptr || !budget_.may_own(path)) {
-    // created() makes any older znode at this path count as a leftover, which gets deleted. So it is not called if the reply
-    // was lost and the session may own the path already: the create may have failed, and the older znode may be in use.
+    // After created(), an older znode at this path counts as a leftover, and is deleted. Skip the call if the reply was lost
+    // and the session may already own the path. The create may then have failed, and the older znode may still be in use.
     recipe_znodes_.created(path, last_zxid);
   }
   budget_.add(path);

@@ -13,11 +13,11 @@ namespace zkr::detail {
 
 /// The part of the core that tracks which ephemeral znodes the session owns, by observing the requests and replies.
 ///
-/// The ledger keeps the total size of their paths within `max_ephemeral_bytes`. Apache ZooKeeper 3.6 and later log the end of
-/// a session as one transaction with all of these paths, and cannot read that transaction if it is too large
-/// (ZOOKEEPER-4306). The ledger also has stray_search delete the znodes that recipes no longer use. That search runs after a
-/// reconnect, and once per session timeout after a recipe's create has lost its reply. A znode counts as a recipe's if an
-/// internal call has created it, unless the create is among the first call::of_application operations of a transaction.
+/// The ledger keeps the total size of their paths within `max_ephemeral_bytes`. Apache ZooKeeper 3.6 and later log the end of a
+/// session as one transaction with all of these paths, and cannot read that transaction if it is too large (ZOOKEEPER-4306). The
+/// ledger also has stray_search delete the znodes that recipes no longer use. That search runs after a reconnect, and once per
+/// session timeout after a recipe's create has lost its reply. A znode belongs to a recipe if an internal call has created it. The
+/// exception is the application's own part of a recipe's transaction (call::of_application).
 class ephemeral_ledger {
  public:
   enum class admission : std::uint8_t { send, wait };
@@ -51,7 +51,7 @@ class ephemeral_ledger {
   /// the number of those creates, and `name` is their path or prefix.
   void disown(std::string_view name, std::int64_t creates);
 
-  /// See recipe_znodes::mark().
+  /// Overwrites a part of a random UUID with digits that identify this client.
   void mark(std::string& uuid) { recipe_znodes_.mark(uuid); }
 
  private:
@@ -59,9 +59,8 @@ class ephemeral_ledger {
 
   struct lost_creates {
     std::int64_t count = 0;
-    /// The path of a uniquely named znode that the same transaction creates, if any. Finding the target znode does not
-    /// prove that this transaction was applied, because an earlier, delayed create may have made it. Finding this
-    /// marker znode does.
+    /// The path of a uniquely named znode that the same transaction creates, if any. Only this marker znode proves that the
+    /// transaction was applied. The other znode could also come from an earlier, delayed create.
     std::string marker;
   };
 
@@ -83,8 +82,8 @@ class ephemeral_ledger {
   stray_search strays_{budget_, recipe_znodes_};
   bool creates_in_doubt_ = false;   ///< An ephemeral create has lost its reply since the last commit.
   bool expects_late_copy_ = false;  ///< A recipe's create has lost its reply in this session.
-  /// For each path, the creates whose replies were lost, and whose znode a recipe would still use. The servers may yet
-  /// apply such a create, so the path stays counted even if a read does not find the znode.
+  /// The creates whose replies were lost, by path, if a recipe still wants the znode. The servers may yet apply such a
+  /// create, so the path stays in the budget even if a read does not find the znode.
   std::map<std::string, lost_creates, std::less<>> unresolved_;
 };
 

@@ -77,8 +77,8 @@ result<host_list> read_hosts(const client_options& options) {
   if (list.servers.find_first_of("; ") != std::string::npos) {
     return refused("separate the servers with ',', as in h1:2181,h2:2181/app");
   }
-  // A ',', ';' or space in the chroot may be a misplaced server list, but is also valid in a znode's name. It is accepted
-  // only if no ':' follows it, and if the client is not going to create the chroot.
+  // A ',', ';' or space is valid in a znode's name, but in a chroot it may indicate a misplaced server list. Reject such a
+  // chroot if a ':' follows the character, or if the client would create the chroot.
   if (const auto odd = list.chroot.find_first_of(",; "); odd != std::string::npos) {
     if (options.chroot == missing_chroot::create || list.chroot.find(':', odd) != std::string::npos) {
       return refused("write the chroot only once, after the last server, as in h1:2181,h2:2181/app");

@@ -28,8 +28,8 @@ class recipe_znodes {
   void created(std::string_view path, std::int64_t zxid);
   /// Records that a sequential create has lost its reply. The servers may still apply it at any time in the session.
   void sequential_create_lost(std::string_view prefix);
-  /// Records that a read has shown a znode of this session. A higher czxid than before means that the znode was deleted
-  /// and recreated. If the replies to both of these writes were lost, that is the only evidence of them.
+  /// Records that a read has found a znode of this session. A higher czxid than before means that the znode was deleted and
+  /// recreated. The client has no other evidence of these two writes if both replies were lost.
   void seen(std::string_view path, std::int64_t czxid);
   /// Forgets the path, because the application has created a znode there itself. That znode must not be deleted as a
   /// leftover.
@@ -46,7 +46,7 @@ class recipe_znodes {
   [[nodiscard]] bool may_return(std::string_view path) const;
   /// Whether a znode is older than the latest one that a recipe has created at its path.
   [[nodiscard]] bool is_superseded(std::string_view path, std::int64_t czxid) const;
-  /// Returns the reads that would find the remembered deleted znodes if they reappear.
+  /// Returns the reads that check whether any of the recorded deleted znodes has reappeared.
   [[nodiscard]] std::vector<ephemeral_query> places() const;
   /// Whether records were dropped at the limit `most_records`, so that the result of places() is incomplete.
   [[nodiscard]] bool has_forgotten() const noexcept { return has_forgotten_; }

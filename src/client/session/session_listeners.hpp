@@ -22,7 +22,7 @@ class session_listeners {
   explicit session_listeners(effects& out) noexcept : out_(out) {}
 
   /// Adds a listener, which receives the current state, and then every change for as long as it exists.
-  /// @param owner If it is not null, it lives until release() is called for it, or until the listener has received `closed`.
+  /// @param owner An optional object that is kept alive until release(owner), or until the listener has received `closed`.
   void add(const std::shared_ptr<session_listener>& listener, std::shared_ptr<void> owner) {
     listeners_.add(listener);
     const auto& now = out_.current_session();

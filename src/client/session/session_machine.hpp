@@ -19,9 +19,9 @@ namespace zkr::detail {
 ///   lost         -> begin again, or nothing
 ///   any          -> closed
 ///
-/// A session that the client has given up without an expiry may still exist on the servers. Its ephemeral znodes would
-/// block other clients, and be mistaken for another process's. It is therefore closed before the next one begins
-/// (earlier()).
+/// A session that the client has given up without an expiry may still exist on the servers. Its ephemeral znodes would block
+/// other clients, and this client would mistake them for those of another process. The client therefore closes that session
+/// before it begins the next one (see earlier()).
 class session_machine {
  public:
   struct settings {
@@ -30,7 +30,8 @@ class session_machine {
   };
   explicit session_machine(settings rules) : rules_(rules) {}
 
-  /// Returns false if the next session has already begun, and was only waiting for the previous one to be closed.
+  /// Enters the state `connecting` with a new generation. Returns false if an earlier call has already done so, as happens
+  /// while the client is still closing the previous session.
   bool begin() noexcept;
   void connected(const transport::session_event& event) noexcept;
   void disconnected(time_point at) noexcept;

@@ -43,8 +43,8 @@ transport::transport_options session_manager::transport_for(duration session_tim
       std::clamp<duration>(session_timeout / 3, milliseconds(200), milliseconds(3300)));
   how.largest_frame_bytes = options_.max_request_bytes;
   how.close_timeout = options_.close_timeout / 4;  // A stalled server must leave time to try another one.
-  // Give up on a silent server before `operation_timeout`, so that a call has time left for another server. A timeout below
-  // 15 s does not make the client give up sooner.
+  // Give up on a silent server before `operation_timeout`, so that a call has time left for another server. An
+  // `operation_timeout` below 15 s counts as 15 s, because short calls are no reason to drop a connection sooner.
   how.reply_timeout = std::max<duration>(options_.operation_timeout, std::chrono::seconds(15)) / 9 * 8;
   how.tls = options_.tls;
   how.login = options_.login;
@@ -213,7 +213,7 @@ void session_manager::on_event(const transport::session_event& event) {
 
 void session_manager::on_chroot_checked(errc code) {
   ZKRECIPES_EXPECT(awaits_chroot());
-  if (code == errc::connection_loss || code == errc::closing) return;  // The transport also reports an event.
+  if (code == errc::connection_loss || code == errc::closing) return;  // on_event() handles the disconnection.
   if (code == errc::throttled)
     return out_.set_timer(core_timer::chroot_check, out_.now() + pause_after_throttled_start);
   code == errc::no_node ? out_.create_chroot() : use_connection(*std::exchange(unused_session_, std::nullopt));
@@ -236,7 +236,7 @@ void session_manager::use_connection(transport::session_event event) {
   if (is_first && !uses_ticket()) event.resumed = false;
   if (uses_ticket()) keep_timeout_of_ticket(event, is_first);
   machine_.connected(event);
-  // Credentials go before the watches, because ZooKeeper 3.9.6 drops missed events that the client may not read.
+  // Authenticate before the watches are set again. ZooKeeper 3.9.6 drops missed events for znodes that the client may not read.
   if (is_first || !capabilities_.resends_auth) send_credentials();
   if (events_ != event_state::covered) send_barrier();
   out_.session_connected(event, is_first);

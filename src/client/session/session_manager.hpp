@@ -77,7 +77,7 @@ class session_manager {
   void close();
 
   void set_servers(std::string servers) { servers_ = std::move(servers); }
-  /// Keeps the addresses of a transport for the next one.
+  /// Saves the server addresses that a transport has resolved, for the next transport.
   void remember(std::vector<transport::server_address> addresses) {
     if (!addresses.empty()) addresses_ = std::move(addresses);
   }
@@ -96,7 +96,7 @@ class session_manager {
   /// Whether calls must wait for the write barrier after a reconnect. Until it completes, the new server may lag behind
   /// a change that a watch event has already reported.
   [[nodiscard]] bool awaits_barrier() const noexcept { return events_ == event_state::awaits_barrier; }
-  /// Whether the transport asks for an earlier session, and not for a new one.
+  /// Whether the transport's handshake carries the ID of an earlier session, instead of asking for a new session.
   [[nodiscard]] bool names_earlier_session() noexcept { return machine_.earlier() && !machine_.earlier()->probing(); }
   /// Returns the contents of the current session's ticket.
   [[nodiscard]] result<session_identity> identity() const;

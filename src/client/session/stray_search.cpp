@@ -89,8 +89,8 @@ bool stray_search::take_answer(const ephemeral_query& asked, const ephemeral_ans
 
 void stray_search::consider(std::string path) {
   if (!of_recipes_.may_return(path)) return;
-  // Skip a znode that the session may still use, unless it could be older than the znode that a recipe last created at
-  // this path. The czxid is not known yet, so assume the oldest, 0. judge() repeats the test with the real czxid.
+  // Skip a znode that the session may still use, unless a recipe may have recreated the znode since. That test needs the
+  // znode's czxid, which is not known yet, so assume 0. judge() repeats the test with the real czxid.
   if (owned_.may_own(path) && !of_recipes_.is_superseded(path, 0)) return;
   to_ask_.push_back({ephemeral_query::kind::exists, std::move(path)});
 }

@@ -25,9 +25,9 @@ inline constexpr std::size_t length = 36;
 /// (stray_search) recognizes the client's znodes by these digits, so a recipe must not change them.
 inline constexpr field client_mark{8, 11};
 
-/// The UUID's fourth group. In a random UUID, it starts with 8, 9, a or b, so a recipe can start it with `e` as a flag.
-/// In a contender's name, the flag means that the contender announces itself (lock_patterns.hpp). For the configuration
-/// store and for lock reservations, the flag means that the field `number` holds a value.
+/// The UUID's fourth group. In a random UUID, it starts with 8, 9, a or b, so a recipe can start it with `e` as a flag. In the
+/// name of a write lock's znode, the flag means that the holder writes to the znode before a downgrade (lock_patterns.hpp). For
+/// the configuration store and for lock reservations, the flag means that the field `number` holds a value.
 inline constexpr field flags{19, 4};
 
 /// The UUID's last group. The configuration store writes the generation there, in hexadecimal. A lock reservation

@@ -20,7 +20,7 @@ bool root_audit::confirm(const stat_t* now) noexcept {
   const auto version = now == nullptr ? 0U : static_cast<std::uint32_t>(now->version);
   bool plausible = true;
   if (started_ && now != nullptr) {
-    // Fewer events than changes prove nothing, because a server withholds events while the root is unreadable.
+    // Only too many events are suspicious. Too few are normal, because a server withholds events while the root is unreadable.
     const bool survived = now->czxid == czxid_;
     const bool too_many_writes = writes_ > version - version_;
     plausible = replaced_ ? !survived && !too_many_writes : !survived || !too_many_writes;

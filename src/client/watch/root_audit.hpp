@@ -9,10 +9,10 @@ namespace zkr::detail {
 
 /// Checks that the events which name the root of a recursive watch are really about that znode.
 ///
-/// ClickHouse Keeper names the watch's root in every event, whichever descendant has changed. Such a watch is useless,
-/// and a client can detect that only by reading the root's stat. A server sends the event for a change before any reply
-/// that shows the change. So if more events for the root arrive between two reads than the root's version and czxid
-/// show changes, some of the events were about other znodes.
+/// ClickHouse Keeper names the watch's root in every event, whichever descendant has changed. Such a watch is useless, and a
+/// client can detect that only by reading the root's stat. A server sends the event for a change before any reply that shows
+/// the change. The audit therefore counts the events for the root between two reads of its stat. If the version and the
+/// czxid show fewer changes than that, some events were about other znodes.
 ///
 /// The class is not thread-safe.
 class root_audit {

@@ -31,8 +31,8 @@ class subscription_state {
   void cancel() noexcept;
   /// Calls cancel(), and waits until the handler is not running, unless this thread is running it.
   void cancel_and_wait() noexcept;
-  /// Stops further calls of the handler, and waits like cancel_and_wait(). Only a later cancel_and_wait() notifies the
-  /// source and destroys the handler.
+  /// Prevents further calls of the handler, and waits for a call that is running on another thread. Unlike
+  /// cancel_and_wait(), mute() neither calls on_cancel() nor destroys the handler.
   void mute() noexcept;
 
  protected:

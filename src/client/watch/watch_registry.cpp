@@ -132,7 +132,7 @@ void watch_registry::clean_up_later() {
 void watch_registry::on_cleanup_timer(bool transport_sets_watches_again) {
   auto abandoned = one_shot_.take_abandoned();
   drop(one_shot_.take_dropped());
-  // A server keeps watches only for a connection.
+  // A server forgets watches when the connection ends, so none is left to remove unless the transport sets them again.
   if (abandoned.empty() || (!out_.is_connected() && !transport_sets_watches_again)) return;
   const auto spare = [&](const call& one) {
     if (!one.has_watch || one.at == call::stage::done) return;
@@ -177,7 +177,7 @@ void watch_registry::drop_unwanted(const std::string& path) {
   }
 }
 
-// The removal is sent in order with the reads and is never retried, because it must not remove a watch that is set later.
+// The removal keeps its position among the reads, and is never retried. Otherwise it could remove a watch that a later read sets.
 void watch_registry::remove_from_server(const std::string& path, bool of_children) {
   auto one = std::make_shared<own_call>("remove_watches", path, [of_children](const call& self) -> wire::request {
     constexpr std::int32_t child_watches = 1;
@@ -237,8 +237,8 @@ void watch_registry::fire_missed(const own_call& read) {
   // Since 3.8.4 and 3.9.2, `exists` needs READ permission too. Fire the watches of recipes and subscriptions, so that
   // they read the znode again and report the error.
   if (code == errc::no_auth) all = one_shot_.take_unreadable(read.path, rereading_);
-  // A throttled request has not restored the server's watch, so changes go unnoticed until the retry. Fire the watches
-  // of recipes and subscriptions, so that they read again and do not consider their data current.
+  // A throttled request has not restored the server's watch, so changes would go unnoticed until the retry. Fire the watches
+  // of recipes and subscriptions, so that they treat their data as stale and read it again.
   if (code == errc::throttled) all = one_shot_.take_rereading(read.path, rereading_);
   for (auto& one : all) fire(std::move(one.watch), one.type, read.path, out_.now());
 }

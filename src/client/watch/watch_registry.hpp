@@ -17,8 +17,7 @@ namespace zkr::detail {
 /// events that the server withholds, and removes the watches whose owners are gone. watch_registry_trees.cpp has the recursive ones.
 class watch_registry {
  public:
-  /// Wraps a watch handler so that the observer learns the delay from `noticed`, when the event arrived, until the
-  /// handler runs.
+  /// Wraps a watch handler, to report to the observer how long the event has waited. `noticed` is when the event arrived.
   using handler_timer = unique_function<watch_handler(watch_handler handler, time_point noticed)>;
 
   /// @param rereading The strand of recipes and subscriptions, which read the znode again after any event.
@@ -52,11 +51,11 @@ class watch_registry {
  private:
   /// A recursive watch on the current connection. The registry keeps it until the server confirms its removal.
   struct tree_watch {
-    bool requested = false;  ///< The last request that the client has sent for it is an addWatch.
-    bool accepted = false;   ///< The server has set it, and no removal is queued.
+    bool requested = false;  ///< The client has sent addWatch for this root, and no removeWatches since.
+    bool accepted = false;   ///< The server has set the watch, and no removal is queued.
     std::vector<std::shared_ptr<call>> listeners;
     root_audit audit;
-    std::shared_ptr<call> audit_request;  ///< It is queued or in flight.
+    std::shared_ptr<call> audit_request;  ///< The pending read of the root's stat, if any.
   };
 
   void fire(waiting_watch one, wire::event_type type, std::string_view path, time_point noticed);

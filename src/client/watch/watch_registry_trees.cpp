@@ -9,10 +9,9 @@
 // The registry's persistent recursive watches (addWatch, ZooKeeper 3.6 and later). Each lasts for one connection.
 // Its owner sets it again after a reconnect and compares its data, because the server does not replay missed events.
 //
-// A recursive watch shares its root with the one-shot watches of the same path. A server has one table of data watches
-// and one of child watches. Apache 3.6 to 3.8 keep a single mode per table, path and connection, so the later watch
-// replaces the earlier one, and they enter a recursive watch in both tables. 3.9 keeps all modes (ZOOKEEPER-4466).
-// These rules work on all of them:
+// A recursive watch shares its root with the one-shot watches of the same path. A server has one table of data watches and one of
+// child watches. Apache 3.6 to 3.8 enter a recursive watch in both tables. They keep only one mode per table, path and connection,
+// so a later watch replaces an earlier one. 3.9 keeps all modes (ZOOKEEPER-4466). These rules work on all of them:
 //
 // - The client sends no one-shot data watch for a root. The events of the recursive watch serve its owner instead.
 // - It does send child watches. The recursive watch cannot serve them, because it is silent about unreadable children,
@@ -47,8 +46,8 @@ bool watch_registry::has_tree_watch(std::string_view root) const {
   return found != trees_.end() && found->second.requested;
 }
 
-// Sets a one-shot watch of a path again, if it has one or a request in flight is setting one. `by` is `exists` for the
-// data watch and `get_children2` for the child watch.
+// Sets a one-shot watch on the server again, if the client has such a watch on `path` or a request in flight is setting one.
+// `by` is `exists` for the data watch and `get_children2` for the child watch.
 void watch_registry::restore_one_shot(const std::string& path, wire::opcode by) {
   const bool of_children = by == wire::opcode::get_children2;
   const auto set = one_shot_.of(path);

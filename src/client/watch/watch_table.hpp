@@ -52,8 +52,8 @@ struct watched_paths {
 class watch_table {
  public:
   void add(watch_kind kind, std::string_view path, waiting_watch one, time_point now = {});
-  /// The result of take_unwanted(), which removes a path's watches whose owners are gone. `nobody_left` is true if it
-  /// has removed some, and the path has no watch of these kinds left.
+  /// The result of take_unwanted(), which removes a path's watches of the given kinds if their owners are gone.
+  /// `nobody_left` is true if the call has removed the last such watch.
   struct unwanted {
     std::vector<waiting_watch> watches;
     bool nobody_left = false;
@@ -79,15 +79,16 @@ class watch_table {
     waiting_watch watch;
   };
   /// Removes and returns the watches that have missed a change, given the znode's current stat (null if it is gone). If the
-  /// znode is gone, the watches of recipes, whose strand is `rereading`, get a change event instead of `removed`. From
-  /// `removed`, a recipe would conclude that the znode was not written before its deletion, and a poll cannot know that.
+  /// znode is gone, the watches of recipes, whose strand is `rereading`, get a change event instead of `removed`. `removed`
+  /// would tell a recipe that no write came before the deletion, and a poll cannot know that.
   [[nodiscard]] std::vector<missed> take_missed(std::string_view path, const stat_t* now, const strand& rereading);
   /// Takes out the watches that fire when their znode turns out to exist but to be unreadable: those that wait for its
   /// creation, and those whose handlers run on `rereading`.
   [[nodiscard]] std::vector<missed> take_unreadable(std::string_view path, const strand& rereading);
-  /// Takes out the watches whose handlers run on `rereading`. Their events claim neither a creation nor a deletion.
+  /// Takes out the watches whose handlers run on `rereading`. They fire with a change event, never `created` or `removed`.
   [[nodiscard]] std::vector<missed> take_rereading(std::string_view path, const strand& rereading);
-  /// Returns up to `most` paths that are due for a poll: those that were first watched, or last returned, before `before`.
+  /// Returns up to `most` paths that are due for a poll, and records `now` as the time of their poll. A path is due if its
+  /// last poll, or else its first watch, is no later than `before`.
   [[nodiscard]] std::vector<std::string> silent_since(time_point before, time_point now, std::size_t most);
 
   /// Removes and returns all watches, with their paths.
@@ -95,7 +96,7 @@ class watch_table {
   /// Returns all paths in pieces of at most `most_bytes`, counting `overhead` for each path. A longer path gets its own
   /// piece.
   [[nodiscard]] std::vector<watched_paths> in_pieces(std::size_t most_bytes, std::size_t overhead) const;
-  /// Returns the kinds of watches that `path` has, as a watched_paths in which only the lists of those kinds contain `path`.
+  /// Returns a watched_paths that lists `path` under each kind of watch that the path has.
   [[nodiscard]] watched_paths of(const std::string& path) const;
   [[nodiscard]] bool empty() const noexcept { return size_ == 0; }
   [[nodiscard]] std::size_t size() const noexcept { return size_; }

@@ -36,8 +36,7 @@ std::string random_name_beside(const std::string& file) {
 std::string proc_name(const descriptor& file) { return "/proc/self/fd/" + std::to_string(file.get()); }
 
 bool copy_permissions(const std::string& from, const struct ::stat& old, int to) {
-  // Try to copy the owner and the group, which only root may do. Otherwise copy just the group, which any member of it
-  // may do.
+  // Try to copy the owner and the group, which only root may do. Otherwise copy just the group, as any group member may.
   const bool same_group =
       ::fchown(to, old.st_uid, old.st_gid) == 0 || ::fchown(to, static_cast<uid_t>(-1), old.st_gid) == 0;
   constexpr const char* acl_attribute = "system.posix_acl_access";
@@ -46,7 +45,7 @@ bool copy_permissions(const std::string& from, const struct ::stat& old, int to)
   if (length <= 0) ::fremovexattr(to, acl_attribute);  // The directory's default ACL must not add readers.
   const bool same_acl =
       length <= 0 || ::fsetxattr(to, acl_attribute, acl.data(), static_cast<std::size_t>(length), 0) == 0;
-  // Clears the group permissions if the group or the ACL could not be copied, because they would apply to other users.
+  // If the group or the ACL could not be copied, clear the group permissions, which would give access to the wrong users.
   const mode_t mode = old.st_mode & (same_group && same_acl ? 0777U : 0707U);
   struct ::stat now {};
   // A file system without modes rejects fchmod, and gives every file the same mode.

@@ -35,7 +35,7 @@ class dispatch_threads::pool : public std::enable_shared_from_this<pool> {
   void execute(unique_function<void()> work) {
     if (process_number() != process_) return;  // a forked child has no threads to run it
     bool needs_check = false;
-    // This pointer keeps the pool alive, because the queued work may destroy the pool before notify_one() is called.
+    // `called` also owns the pool. Another thread may run `work`, and so destroy the pool, before notify_one() is called.
     std::shared_ptr<std::condition_variable> called;
     {
       const std::scoped_lock lock(mutex_);
@@ -152,7 +152,8 @@ class dispatch_threads::pool : public std::enable_shared_from_this<pool> {
     spins = std::max(spins / 2, min_spins);
   }
 
-  /// Sleeps until there is work. Returns false if the thread should exit, because it timed out as an extra idle thread.
+  /// Sleeps until there is work. Returns false if the thread should exit, because it has been idle for `idle_timeout`. A
+  /// thread that finds no other idle thread waits without a timeout.
   bool wait_for_work(worker& self, std::unique_lock<std::mutex>& lock) {
     const bool alone = idle_.empty();
     self.called = false;

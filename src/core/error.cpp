@@ -115,7 +115,8 @@ namespace detail {
 
 void print(std::ostream& to, std::string_view text) { to << text; }
 
-// GCC and Clang end the signature with "Value = zkr::outcome::unknown]", or with "Value = (zkr::outcome)7]".
+// Extracts an enumerator's name from a function signature, which GCC and Clang end with "Value = zkr::outcome::unknown]".
+// For a value without a name, the signature ends with "Value = (zkr::outcome)7]", and the result is `number`.
 std::string enumerator_in(std::string_view signature, long long number) {
   const auto before = signature.find_last_of(":) ");
   if (before == std::string_view::npos || signature[before] != ':') return std::to_string(number);

@@ -49,9 +49,8 @@ struct event_loop::impl {
   /// parent's timer or wake its parent.
   [[nodiscard]] bool takes_work() const noexcept { return process_number() == process && !finished; }
 
-  // Sets the timerfd for the next timer. The caller holds the mutex. If the timerfd is set for an earlier time, it
-  // stays so, and run_due() sets it again when it fires. Most timers are cancelled before they are due, so this saves a
-  // system call for each.
+  // Sets the timerfd for the next timer. The caller holds the mutex. A timerfd that is set for an earlier time is left alone, and
+  // run_due() sets it again when it fires. That saves a system call for each timer that is cancelled, as most are.
   void arm() noexcept {
     const auto next = queue.next().value_or(no_deadline);
     if (next >= armed) return;

@@ -18,7 +18,7 @@ class fork_delay {
 
 struct descriptor_entry;
 
-/// Owns a file descriptor that a forked child must not share: a socket, a locked file or a wakeup. For ordinary files, and
+/// Owns a file descriptor that a forked child must not share: a socket, a locked file or an eventfd. For ordinary files, and
 /// for descriptors that are meant for a child, use `descriptor`.
 class local_descriptor {
  public:
@@ -50,8 +50,8 @@ class local_descriptor {
   std::unique_ptr<descriptor_entry, closer> entry_;
 };
 
-/// Takes an exclusive `flock`, or returns false with `errno` set. A forked child tries for a second, because after daemon() its
-/// parent holds the lock until its exit is complete.
+/// Takes an exclusive `flock`, or returns false with `errno` set. In a forked child, the function retries for up to 1 s,
+/// because after daemon() the parent holds the lock until it has exited.
 [[nodiscard]] bool try_lock_file(int file) noexcept;
 
 }  // namespace zkr::detail

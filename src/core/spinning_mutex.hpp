@@ -13,9 +13,9 @@ inline void relax() noexcept {
 #endif
 }
 
-/// A mutex that is held for less time than it takes to put a thread to sleep and wake it. A thread that finds it locked
-/// spins briefly before it blocks. Otherwise half of all calls would sleep when one thread submits a batch of requests
-/// while another takes the replies.
+/// A mutex for critical sections that are shorter than putting a thread to sleep and waking it. A thread that finds it
+/// locked spins briefly before it blocks. Otherwise half of all calls would sleep when one thread submits a batch of
+/// requests while another takes the replies.
 class spinning_mutex {
  public:
   void lock() {

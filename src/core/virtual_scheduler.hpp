@@ -8,8 +8,8 @@
 
 namespace zkr::detail {
 
-/// The owner of scheduled work, such as a simulated process that can be paused. It decides what happens to work
-/// that is due.
+/// The owner of scheduled work, such as a simulated process that can be paused. The scheduler passes work that is due to
+/// run(), which decides whether and when the work runs.
 struct work_owner {
   virtual ~work_owner() = default;
   virtual void run(unique_function<void()>& work) = 0;

@@ -7,8 +7,9 @@
 
 namespace zkr::detail {
 
-/// Refers to objects without owning them, in the order of their arrival. The list forgets destroyed objects whenever it has
-/// doubled, so add() takes constant time on average, and the memory stays in proportion. It is not thread-safe.
+/// Refers to objects without owning them, in the order of their arrival. Expired pointers are removed whenever the list has
+/// doubled in size. add() thus takes amortized constant time, and the memory stays proportional to the live objects. It is
+/// not thread-safe.
 template <typename T>
 class weak_list {
  public:

@@ -85,8 +85,8 @@ void session_file::unlock() noexcept {
   ::flock(file_.get(), LOCK_UN);
 }
 
-// Erases the record without taking the file lock again, because a process that is just starting would find the file
-// locked and fail. At worst, this erases a record that such a process has written a moment ago.
+// Erases the record without taking the file lock again. Taking the lock could make a process that is just starting fail. At
+// worst, this function erases a record that such a process has written a moment ago.
 void session_file::erase() noexcept {
   if (origin_.inherited()) return;
   const std::scoped_lock lock(mutex_);

@@ -11,10 +11,10 @@
 
 namespace zkr::detail {
 
-/// Whether a file belongs to the format that begins with `magic`. A power failure may have truncated it, or filled it with zeros.
+/// Whether `content` begins with `magic`, or could be such a file that a power failure has truncated or filled with zeros.
 [[nodiscard]] bool has_format(std::string_view content, std::string_view magic) noexcept;
 
-/// What distinguishes the session file of a client from that of a broker. The texts are literals.
+/// The differences between a client's session file and a broker's. The string views must refer to literals.
 struct session_file_kind {
   std::string_view magic;       ///< The beginning of the record.
   std::string_view operation;   ///< For errors.

@@ -6,7 +6,7 @@
 
 #include "zkrecipes/result.hpp"
 
-// Reads a file into memory, up to a limit, and writes one. The detail of each error is a whole message that names the file.
+// Reads whole files, up to a size limit, and writes them. Each error::detail() is a complete message that names the file.
 namespace zkr::detail {
 
 /// The limit for files of settings, such as zoo.cfg, a list of users or a password file.

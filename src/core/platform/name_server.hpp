@@ -13,9 +13,9 @@ namespace zkr::platform {
 
 /// Whether a DNS outage is the reason why getaddrinfo() has just reported `host` as unknown. It blocks.
 ///
-/// glibc hides an outage in two ways. It returns the result of the last source in nsswitch.conf, which may follow
-/// `dns`. It also prefers the result for the name as typed, or an empty answer, to the failure of a search domain. musl
-/// hides nothing, because it has no such sources, and returns EAI_AGAIN at the first name that fails.
+/// glibc hides an outage in two ways. First, it returns the result of the last source in nsswitch.conf, which need not be
+/// `dns`. Second, if the lookup in a search domain fails, it prefers the result for the plain name, or an empty answer. musl
+/// hides nothing, because it has no nsswitch.conf, and returns EAI_AGAIN at the first name that fails.
 [[nodiscard]] inline bool dns_has_failed([[maybe_unused]] const std::string& host) {
 #ifdef __GLIBC__
   const auto fails = [](const std::string& name) {

@@ -81,7 +81,7 @@ inline void close_from(int first) noexcept {
 #endif
 }
 
-/// The stream for error messages, which a program can replace. Only glibc allows that for `stderr` itself.
+/// Returns an assignable pointer to the stream for error messages. Only glibc allows assignments to `stderr` itself.
 [[nodiscard]] inline std::FILE*& error_stream() noexcept {
 #ifdef __GLIBC__
   return stderr;

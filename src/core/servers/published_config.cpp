@@ -37,7 +37,7 @@ std::optional<published_server> published_server_in(std::int64_t id, std::string
   auto quorum = published_address(first);
   if (!quorum) return std::nullopt;
   published_server server{id, *std::move(quorum), votes, published_address(client)};
-  // Read a TLS address only if the previous field was an address or empty. ClickHouse Keeper has a role and a priority there.
+  // Read a TLS address only if `client` was an address or empty. In these two fields, ClickHouse Keeper has a role and a priority.
   if (server.client || client.empty()) server.tls_client = published_address(next_part(value, ';'));
   for (auto* const one : {&server.client, &server.tls_client}) {
     if (*one && (*one)->is_wildcard()) (*one)->host = server.quorum.host;

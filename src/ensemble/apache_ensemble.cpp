@@ -29,7 +29,7 @@ namespace zkr::testing {
 /// and this process. The router can drop packets silently, in one direction or both, like a failing network.
 ///
 ///   198.18.N.I          member I, from 1 (RFC 2544 reserves 198.18.0.0/15 for network tests)
-///   198.18.N.(100 + I)  the same member's second address, its gate, which can be cut separately
+///   198.18.N.(100 + I)  the member's *gate*: a second address for clients, which can be cut separately
 ///   198.18.N.253        the router
 ///   198.18.N.254        this process
 class ensemble_network {

@@ -32,9 +32,8 @@ error installation_error(const std::string& where, std::string what) {
   return error(errc::io_error, "ensemble", where, std::move(what));
 }
 
-/// Returns the jars in a directory, with the server's own jar last. Java searches the jars named in a jar's manifest right
-/// after that jar. The manifest of a Debian build names the system's jars, which would otherwise override the jars in this
-/// directory.
+/// Returns the jars in a directory, with the server's own jar last. In a Debian build, the manifest of that jar names the
+/// system's jars. Java searches those right after the server's jar, so they would override any jar listed later.
 std::vector<std::string> jars_in(const fs::path& directory) {
   std::vector<std::string> jars;
   std::error_code none;

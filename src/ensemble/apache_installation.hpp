@@ -18,7 +18,7 @@ class apache_installation {
   /// @par Errors   io_error: the jars do not exist.
   [[nodiscard]] static result<apache_installation> find(std::string where = {});
 
-  /// The argument with which find() returns this installation in any working directory.
+  /// Passing this name to find() returns the same installation, whatever the working directory is.
   [[nodiscard]] const std::string& name() const noexcept { return name_; }
   /// Runs Java to get the version, such as "3.9.4".
   [[nodiscard]] result<std::string> version() const;

@@ -18,7 +18,7 @@ struct data_summary {
 struct data_comparison {
   std::int64_t zxid = 0;                   ///< The transaction after which the servers were compared.
   std::vector<std::string> majority = {};  ///< Servers that agree, if they are more than half of the ensemble.
-  std::vector<std::string> suspects = {};  ///< If there is a difference, all other servers that were compared.
+  std::vector<std::string> suspects = {};  ///< The compared servers outside `majority`. Empty if all agree.
 
   [[nodiscard]] bool differs() const noexcept { return !suspects.empty(); }
   /// A sentence that names the servers whose data differs.
@@ -29,8 +29,8 @@ struct data_comparison {
 /// Parses the reply to the four-letter command hash. It has a line "ZXID: DIGEST" for every 128th transaction.
 [[nodiscard]] std::map<std::int64_t, std::int64_t> read_digests(std::string_view hash);
 
-/// Compares the servers' summaries at one zxid: the zxid that appears in the most summaries, or the latest such zxid in a
-/// tie. Differences at earlier zxids are ignored, because a server may have copied the leader's data since then.
+/// Compares the servers' fingerprints at the zxid that the most summaries contain. In a tie, the latest zxid is used.
+/// Differences at earlier zxids are ignored, because a server may have copied the leader's data since then.
 ///
 /// @param ensemble_size The number of servers in the ensemble, including those that have no summary.
 [[nodiscard]] data_comparison compare_data(const std::vector<data_summary>& servers, std::size_t ensemble_size);

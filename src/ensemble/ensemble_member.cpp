@@ -276,7 +276,7 @@ result<void> ensemble_member::prepare_directories() const {
   }
   std::error_code ignored;
   // Deletes epoch files that contain -1. A server writes -1 if it starts without data and is not allowed to vote. Once that
-  // server has a snapshot, it would reject the value at its next start.
+  // server has a snapshot, it would reject the -1 at its next start.
   for (const char* name : {"currentEpoch", "acceptedEpoch"}) {
     if (const auto file = data_ / "version-2" / name; first_word(file) == "-1") fs::remove(file, ignored);
   }

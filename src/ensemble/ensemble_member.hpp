@@ -19,14 +19,14 @@ namespace zkr::testing {
 
 /// The address and the ports at which clients and the other servers reach a server.
 struct member_place {
-  std::string address;              ///< Numeric.
-  std::uint16_t client_port = 0;    ///< Apache's usual one is 2181.
+  std::string address;              ///< A numeric IP address.
+  std::uint16_t client_port = 0;    ///< The port for clients, usually 2181.
   std::uint16_t quorum_port = 0;    ///< The port on which the leader accepts followers, usually 2888.
   std::uint16_t election_port = 0;  ///< The port for leader elections, usually 3888.
   std::string listen = {};          ///< The address to listen on for clients. If it is empty, `address` is used.
 };
 
-/// The settings of an ensemble. The defaults suit those of the client (docs/operating/ensemble.md).
+/// The settings of an ensemble. The defaults match the client's default options (docs/operating/ensemble.md).
 struct ensemble_plan {
   std::vector<member_place> members;
   std::chrono::milliseconds tick_time{1000};
@@ -38,13 +38,12 @@ struct ensemble_plan {
   std::filesystem::path trust_store = {};
 };
 
-/// The shortest tickTime that needs no tuning. Below it, the fixed delays in ZooKeeper's leader election and the pauses of
-/// Java's usual garbage collector are long compared with a tick.
+/// The shortest tickTime that needs no tuning. A shorter tick is too short for the fixed delays in ZooKeeper's leader
+/// election, and for the pauses of Java's usual garbage collector.
 inline constexpr std::chrono::milliseconds shortest_untuned_tick{200};
 
-/// Returns the settings for an ensemble with this tickTime, without any members. initLimit and maxSessionTimeout last at
-/// least as many seconds as in Apache's sample configuration. Only syncLimit, the time after which a silent server is
-/// dropped, gets shorter with a shorter tick.
+/// Returns a plan with this tickTime and no members. initLimit and maxSessionTimeout last at least as many seconds as in
+/// Apache's sample configuration. A shorter tick shortens only syncLimit, the time after which a silent server is dropped.
 [[nodiscard]] ensemble_plan plan_for_tick(std::chrono::milliseconds tick);
 
 /// Creates the members' directories in `folder`: member-1/zoo.cfg, member-1/data/myid, member-1/data/initialize and so
@@ -86,26 +85,26 @@ class ensemble_member {
   [[nodiscard]] bool has_data() const;
   /// The voters whose directories are not on this host.
   [[nodiscard]] const std::vector<detail::published_server>& remote_voters() const noexcept { return remote_voters_; }
-  /// Whether `start()` forbids the server to vote while it has no data. That is necessary if some voters are on other
-  /// hosts, because this process cannot see whether they have data. The file data/initialize lifts the ban for one start,
-  /// and the server then deletes the file.
+  /// Whether `start()` forbids the server to vote while it has no data. The ban is needed if some voters are on other hosts,
+  /// because this process cannot see whether those voters have data. The file data/initialize lifts the ban for one start.
+  /// The server then deletes that file.
   [[nodiscard]] bool needs_data_to_vote() const noexcept { return votes_ && !remote_voters_.empty(); }
-  /// Whether the server has any snapshot. It writes one as soon as it may vote.
+  /// Whether the server has any snapshot. A server writes its first snapshot as soon as it is allowed to vote.
   [[nodiscard]] bool has_snapshot() const;
   [[nodiscard]] std::filesystem::path initialize_file() const { return data_ / "initialize"; }
   /// Creates or deletes the file that lets the server vote without data at its next start.
   ///
   /// @par Errors  io_error.
   [[nodiscard]] result<void> set_initialize_file(bool exists) const;
-  /// Whether its dataDir is missing, or is an empty mount point.
+  /// Whether the server's dataDir is missing, or is an empty mount point.
   [[nodiscard]] bool lacks_data_directory() const;
-  /// Returns its dataLogDir, or else its dataDir.
+  /// Returns the server's dataLogDir, or its dataDir if no dataLogDir is configured.
   [[nodiscard]] const std::filesystem::path& log_directory() const noexcept {
     return data_log_.empty() ? data_ : data_log_;
   }
   /// Whether the server has any transaction log. It creates the first log at its first transaction.
   [[nodiscard]] bool has_log() const;
-  /// Whether its data directory or one of its configuration files is missing.
+  /// Whether the server's data directory or one of its configuration files is missing.
   [[nodiscard]] bool lost() const;
   /// Recreates the configuration files and data/myid, but no data.
   ///
@@ -127,7 +126,7 @@ class ensemble_member {
   void signal(int number) const;
   /// Sends SIGTERM, and SIGKILL after `timeout`. It fails, and keeps the file `pid`, if the process does not exit.
   [[nodiscard]] result<void> stop(std::chrono::milliseconds timeout) const;
-  /// The part of `stop()` that ends a server which runs with this member's zoo.cfg, but whose file `pid` is lost.
+  /// Stops a server process that runs with this member's zoo.cfg although the file `pid` is lost. `stop()` does this too.
   [[nodiscard]] result<void> stop_stray(std::chrono::milliseconds timeout) const;
 
  private:
@@ -151,8 +150,8 @@ class ensemble_member {
   std::vector<detail::published_server> remote_voters_;
 };
 
-/// Returns the members whose directories are in `folder`, in the order of their numbers. It includes the members of
-/// this host whose directories are lost, as far as the other members' files describe them.
+/// Returns the members whose directories are in `folder`, ordered by number. A member of this host whose directory is lost
+/// is included too, if the other members' configuration files describe it.
 ///
 /// @par Errors  those of `ensemble_member::from`; io_error if there is no member, or a zoo.cfg is unreadable.
 [[nodiscard]] result<std::vector<ensemble_member>> open_ensemble(const std::filesystem::path& folder);

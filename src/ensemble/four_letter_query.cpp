@@ -48,7 +48,7 @@ wire::stream::progress polled_stream::read(char* into, std::size_t size) {
 wire::stream::progress polled_stream::write(std::string_view bytes) {
   unsent_.append(bytes);
   flush();
-  return {bytes.size(), false};  // The next read reports an error.
+  return {bytes.size(), false};  // If the write has failed, the next read reports the error.
 }
 
 wire::ending polled_stream::end_reason() const {
@@ -98,7 +98,7 @@ void four_letter_query::connect() {
   current_ = {};
   current_.address = address_;
   begun_ = boot_clock::now();
-  // The remaining addresses share the time, so that an unreachable one does not use it all up.
+  // Each remaining address gets an equal share of the time, so that an unreachable address cannot use all of it.
   connected_by_ = begun_ + (until_ - begun_) / static_cast<duration::rep>(target_.addresses.size() - address_);
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
@@ -155,10 +155,10 @@ void four_letter_query::write() {
     return fail("TLS is not available; link the program with zkrecipes_tls");
   }
   (void)stream_->write(command);
-  // Schedules a newline after the command, to detect a TLS port. Such a port waits for five bytes before it rejects
-  // plaintext, so after only four bytes it would look like a stalled server. But a plaintext server that closes with the
-  // newline unread resets the connection, which can truncate a long reply. The newline is therefore sent only if the reply
-  // is late, and only after srvr, whose reply is short.
+  // Schedules a newline after the command, to detect a TLS port. A TLS port rejects plaintext only after five bytes, and the
+  // command has four, so the port would look like a stalled server. The newline has a cost: if a plaintext server closes
+  // without reading it, the connection is reset, which can truncate a long reply. The newline is therefore sent only if the
+  // reply is late, and only after srvr, whose reply is short.
   if (!target_.tls && command == "srvr") {
     const auto now = boot_clock::now();
     newline_at_ = now + std::min(newline_delay, (until_ - now) / 2);
@@ -192,7 +192,7 @@ void four_letter_query::fail_as_closed(std::string tls_reason) {
 }
 
 void four_letter_query::fail_to_connect(wire::ending why) {
-  if (!replies_.empty()) return fail(std::move(why.text));  // The query stays with the address that has answered.
+  if (!replies_.empty()) return fail(std::move(why.text));  // Once an address has answered, no other address is tried.
   if (why.cause >= connect_failure_.cause) connect_failure_ = std::move(why);
   if (address_ + 1 == target_.addresses.size() || boot_clock::now() >= until_) return fail(connect_failure_.text);
   ++address_;

@@ -55,17 +55,16 @@ class query_tls {
   [[nodiscard]] std::shared_ptr<wire::stream> wrap(std::shared_ptr<polled_stream> plain, const std::string& host);
 
  private:
-  /// The TLS stream requires an event loop, but uses it only for handlers and partial writes. Queries have neither.
+  /// The TLS stream requires an event loop for handlers and partial writes. A query has neither, so the loop is never used.
   detail::event_loop unused_loop_;
   std::mutex mutex_;
   std::shared_ptr<wire::tls_wrapper> wrapper_;  // guarded by mutex_
 };
 
-/// The server to query.
 struct query_target {
   std::vector<std::string> addresses;  ///< Numeric addresses, which are tried in this order.
   std::uint16_t port = 0;
-  std::string problem = {};  ///< Why `addresses` is empty. It becomes the problem of every reply.
+  std::string problem = {};  ///< Why `addresses` is empty. Every reply gets this text as its `problem`.
   std::string host = {};     ///< The name or address as the user gave it. The server's certificate must match it.
   std::shared_ptr<query_tls> tls = nullptr;  ///< If set, the commands are sent inside TLS.
 };
@@ -76,8 +75,8 @@ struct four_letter_reply {
   std::string problem;      ///< Why there is no usable reply; empty if there is one.
   bool accepted = false;    ///< The server accepted the connection.
   std::size_t address = 0;  ///< If `accepted`, the index of the target's address that has accepted it.
-  /// The connection ended without a reply for a reason that says nothing about the server's health: the server closed it
-  /// in an orderly way, or TLS failed.
+  /// Set if the query has failed for a reason that says nothing about the server's health. For example, the server closed
+  /// the connection without a reply, or TLS failed.
   bool closed = false;
   duration took{};  ///< From the start of the connection to the end of the reply.
   std::optional<wire::certificate_expiry> server_certificate;  ///< Set if the server has presented a certificate.
@@ -96,7 +95,7 @@ class four_letter_query {
   four_letter_query(query_target target, std::vector<std::string_view> commands, time_point until);
 
   [[nodiscard]] bool done() const noexcept { return replies_.size() == commands_.size(); }
-  /// What to poll for, until `deadline()` at the latest, before calling `resume()`.
+  /// Returns the socket and the events to poll for. Poll until `deadline()` at the latest, and then call `resume()`.
   [[nodiscard]] pollfd awaited() const noexcept;
   [[nodiscard]] time_point deadline() const noexcept;
   /// Makes as much progress as is possible without waiting.
@@ -119,7 +118,8 @@ class four_letter_query {
   const std::vector<std::string_view> commands_;
   const time_point until_;
   std::vector<four_letter_reply> replies_;
-  std::size_t address_ = 0;  ///< The address being tried. It is kept once it has accepted a connection.
+  /// The index of the address being tried. It no longer changes once that address has answered.
+  std::size_t address_ = 0;
   /// The most informative failure of the addresses that were tried.
   wire::ending connect_failure_{wire::end_cause::no_route, {}};
   std::shared_ptr<polled_stream> socket_;

@@ -19,8 +19,8 @@ const detail::published_server* server_line(const member_config& config, std::si
   return config.quorum.find(static_cast<std::int64_t>(number));
 }
 
-/// Derives the port `key` of server `number`, because the servers on one host usually have consecutive ports. Returns
-/// nothing if the ports of the `known` servers are not consecutive.
+/// Derives the port setting `key` of server `number` from the ports of the `known` servers. The servers on one host usually
+/// have consecutive ports. Returns nothing if the known ports are not consecutive.
 std::optional<std::string> consecutive_port(const member_configs& known, std::string_view key, std::size_t number) {
   std::optional<long> base;
   for (const auto& [other, config] : known) {
@@ -36,7 +36,7 @@ std::optional<std::string> consecutive_port(const member_configs& known, std::st
   return std::to_string(*base + static_cast<long>(number));
 }
 
-/// Returns the corresponding path in the directory `to`, or nothing if `place` is not in `from`.
+/// Replaces the leading directory `from` of the path `place` with `to`. Returns nothing if `place` is not in `from`.
 std::optional<std::string> moved(const fs::path& place, const fs::path& from, const fs::path& to) {
   const auto rest = place.lexically_normal().lexically_relative(from);
   if (rest.empty() || *rest.begin() == "..") return std::nullopt;
@@ -72,7 +72,8 @@ bool is_local(const detail::published_server& server, const member_configs& know
 
 member_config with_dynamic_file_of(const member_config& own, const fs::path& own_folder, const member_config& model) {
   std::map<int, std::string> changed;
-  const auto file = own_folder / model.dynamic_file().filename();  // The name contains the version, so it must stay.
+  // The file name is kept, because it contains the configuration's version.
+  const auto file = own_folder / model.dynamic_file().filename();
   for (const auto& [key, value, line, separator] : own.settings.list) {
     if (key == "dynamicConfigFile") changed[line] = backend::format_property(key, file.string());
   }

@@ -12,7 +12,7 @@ namespace zkr::testing {
 /// Whether a server of the ensemble belongs on this host.
 [[nodiscard]] bool is_local(const detail::published_server& server, const member_configs& known);
 
-/// Derives the configuration of a server whose zoo.cfg is lost from that of the server `model`, which must list it.
+/// Derives the lost zoo.cfg of server `number` from the configuration of server `model`, which must list server `number`.
 ///
 /// @param folder  The absolute path of the directory that contains the servers' directories.
 /// @return        Nothing if the other servers' files do not show its client port or its data directory.
@@ -20,7 +20,7 @@ namespace zkr::testing {
                                                               const member_configs& known, std::size_t model,
                                                               std::size_t number);
 
-/// Returns the configuration `own` with the dynamic configuration of `model`. Its dynamicConfigFile names a file in
+/// Returns a copy of `own` whose dynamic configuration is taken from `model`. The copy's dynamicConfigFile names a file in
 /// `own_folder`.
 [[nodiscard]] member_config with_dynamic_file_of(const member_config& own, const std::filesystem::path& own_folder,
                                                  const member_config& model);

@@ -46,7 +46,6 @@ std::optional<pid_t> process_with(const fs::path& zoo_cfg) {
   return std::nullopt;
 }
 
-/// Holds an exclusive flock on a directory.
 class folder_lock {
  public:
   explicit folder_lock(const fs::path& folder) : fd_(::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)) {
@@ -96,13 +95,13 @@ result<void> terminate_server(const fs::path& folder, std::optional<pid_t> pid, 
 std::vector<std::string> member_flags(const ensemble_member& member) {
   const member_config& config = member.config();
   std::vector<std::string> flags{
-      // Resends election messages at least once per second. By default, noticing a restarted server can take a minute.
+      // Resends election messages at least once per second. By default, a peer's restart can go unnoticed for a minute.
       "-Dzookeeper.fastleader.maxNotificationInterval=1000", "-Dorg.slf4j.simpleLogger.showDateTime=true",
       "-Dorg.slf4j.simpleLogger.dateTimeFormat=yyyy-MM-dd'T'HH:mm:ss.SSSXXX"};
   if (member.needs_data_to_vote()) flags.emplace_back("-Dzookeeper.db.autocreate=false");
   const auto is_on = [&config](const char* key) { return detail::ascii_lower(config.value(key)) == "true"; };
-  // With TLS between servers, closing the socket of a stalled peer can block and delay the leader's pings, which can give a
-  // lock two holders. These flags move the close to another thread (docs/design/beliefs.md).
+  // With TLS between servers, closing the socket of a stalled peer can block, and so delay the leader's pings. That delay
+  // can give a lock two holders (docs/design/beliefs.md). These flags move the close to another thread.
   if (is_on("sslQuorum") || is_on("portUnification")) {
     flags.insert(flags.end(),
                  {"-Dzookeeper.leader.closeSocketAsync=true", "-Dzookeeper.learner.closeSocketAsync=true"});
@@ -121,9 +120,9 @@ std::vector<std::string> member_flags(const ensemble_member& member) {
   const bool has_collector = std::any_of(given.begin(), given.end(), is_collector);
   if (has_collector) flags.emplace_back("-XX:-UseSerialGC");  // Java rejects two garbage collectors.
   if (tick > 0ms && tick < shortest_untuned_tick) {
-    // These flags shorten Java's pauses. The first two are for the collector ZGC, which Java 8 lacks and Java 11 treats as
-    // experimental. Level 4 enables the optimizing compiler, which speeds up the snapshot that a new leader takes. Without
-    // PerfDisableSharedMem, a busy disk can prolong a pause.
+    // These flags shorten Java's pauses. The first two make Java tolerate -XX:+UseZGC: Java 8 lacks ZGC, and Java 11 treats
+    // it as experimental. TieredStopAtLevel=4 enables the optimizing compiler, which speeds up the snapshot that a new
+    // leader takes. PerfDisableSharedMem keeps a busy disk from prolonging a pause.
     flags.insert(flags.end(), {"-XX:+IgnoreUnrecognizedVMOptions", "-XX:+UnlockExperimentalVMOptions",
                                "-XX:TieredStopAtLevel=4", "-XX:+PerfDisableSharedMem"});
     if (!has_collector) flags.insert(flags.end(), {"-XX:-UseSerialGC", "-XX:+UseZGC"});

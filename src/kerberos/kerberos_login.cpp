@@ -31,7 +31,7 @@ using kind = wire::sasl_step::kind;
 /// it, so that a reconnect does not need the KDC. It is thread-safe.
 class ticket_cache {
  public:
-  /// Returns the current cache, or an empty one if the last was discarded. It may read Kerberos's configuration files.
+  /// Returns the cache for this keytab and principal, or a new one after discard(). It may read Kerberos's settings.
   [[nodiscard]] static std::shared_ptr<ticket_cache> of(const std::string& keytab, const std::string& principal);
 
   explicit ticket_cache(std::string name);
@@ -44,7 +44,7 @@ class ticket_cache {
   [[nodiscard]] const std::string& name() const noexcept { return name_; }
   [[nodiscard]] bool has_tickets() const noexcept { return has_tickets_; }
   void note_ticket() noexcept { has_tickets_ = true; }
-  /// Makes later authentications use a new cache. Those that are in progress keep this one.
+  /// Makes later authentications use a new cache. Authentications in progress keep this cache.
   void discard() noexcept { discarded_ = true; }
 
  private:
@@ -107,7 +107,6 @@ struct name {
   }
 };
 
-/// Returns GSSAPI's message for an error.
 std::string status_text(OM_uint32 major, OM_uint32 minor) {
   std::string all;
   for (const auto& [code, type] : {std::pair(minor, GSS_C_MECH_CODE), std::pair(major, GSS_C_GSS_CODE)}) {
@@ -134,7 +133,7 @@ struct target_name {
   bool has_realm = false;  ///< If so, the text is SERVICE/HOST@REALM. Otherwise it is SERVICE@HOST.
 };
 
-/// Reads SERVICE[/HOST][@REALM]. The server's host name replaces a missing host, and Hadoop's placeholder _HOST.
+/// Parses SERVICE[/HOST][@REALM]. If HOST is missing or is Hadoop's placeholder _HOST, the name `server` is used instead.
 target_name target_of(std::string_view service, std::string server) {
   const auto at = std::min(service.find('@'), service.size());
   const auto realm = service.substr(at);
@@ -184,9 +183,9 @@ class kerberos_login final : public wire::sasl_login {
  private:
   enum class stage { greeting, offered, chosen };
 
-  /// Discards the cached tickets after any failure. A ticket becomes useless when the key of the server or of the KDC
-  /// changes, and no error identifies that cause. Returns true if the failed attempt used cached tickets, so that a retry
-  /// with new tickets may succeed.
+  /// Discards the cached tickets. A ticket becomes useless when the key of the server or of the KDC changes. No error code
+  /// identifies that case, so any failure is a reason to discard. Returns true if the failed attempt used cached tickets, so
+  /// that a retry with new tickets may succeed.
   [[nodiscard]] bool discard_tickets() const {
     if (cache_) cache_->discard();
     return cache_had_tickets_;
@@ -203,8 +202,8 @@ class kerberos_login final : public wire::sasl_login {
             "Kerberos authentication to " + server_.text + " failed: " + status_text(major, minor)};
   }
 
-  /// Acquires the credentials for the configured principal or keytab. Without either, the library's defaults apply.
-  /// Returns a step only on failure.
+  /// Acquires the credentials for the configured principal or keytab. If neither is configured, GSSAPI's default credentials
+  /// apply. Returns the failure as a `step`, or nothing on success.
   std::optional<step> find_tickets() {
     if (who_.keytab.empty() && who_.principal.empty()) return std::nullopt;
     OM_uint32 minor = 0;
@@ -247,8 +246,8 @@ class kerberos_login final : public wire::sasl_login {
     return {kind::send, next.text()};
   }
 
-  /// The first byte of the server's offer is a bit mask. Bit 0 means no security layer, the only choice that ZooKeeper
-  /// supports.
+  /// Answers the server's offer of security layers. The offer's first byte is a bit mask, in which bit 0 means "no security
+  /// layer". ZooKeeper supports only that choice.
   step choose(std::string_view offer) {
     OM_uint32 minor = 0;
     auto wrapped = view(offer);

@@ -9,8 +9,8 @@ bool names_identity(const acl_entry& entry, const identity& who) {
   return entry.scheme == who.scheme && entry.id == (hides_its_hash(entry) ? who.name + ":x" : who.name);
 }
 
-/// Whether `who` has exactly one entry, which gives these permissions. If a user has several entries, as during a change
-/// of its password, the client cannot tell which is its own.
+/// Whether the ACL has exactly one entry for `who`, and that entry gives these permissions. A user can have several entries,
+/// as during a password change. The client then cannot tell which entry matches its own password.
 bool has_only_entry(const acl_list& acl, const identity& who, std::int32_t permissions) {
   const auto names_it = [&who](const acl_entry& entry) { return names_identity(entry, who); };
   return std::ranges::count_if(acl, names_it) == 1 && std::ranges::find_if(acl, names_it)->perms == permissions;
@@ -39,14 +39,14 @@ std::optional<acl_list> whole_acl(const acl_list& shown, const std::vector<ident
       whole.push_back(entry);
       continue;
     }
-    // Fails if the hidden entry is not this client's own. An entry with ADMIN permission cannot be its own, even if the
-    // user name matches, because the server hides no hashes from a client that has ADMIN permission.
+    // Fails if the entry with the hidden hash is not this client's own. If the entry gives ADMIN permission, it is not ours
+    // even if the user name matches: the server would have shown the hash to a client with ADMIN permission.
     const auto is_named = [&entry](const identity& who) { return names_identity(entry, who); };
     if ((entry.perms & perms::admin) != 0 || std::ranges::none_of(own, is_named)) return std::nullopt;
     own_perms = entry.perms;
   }
-  // One `auth` entry will replace the hidden entries. The server expands it to all of the client's identities except its IP
-  // address, so each of those identities must already have exactly these permissions.
+  // One `auth` entry replaces the entries with hidden hashes. The server expands `auth` to every identity of the client
+  // except its IP address. The ACL therefore stays the same only if each such identity already has exactly `own_perms`.
   for (const auto& who : own) {
     if (who.scheme != "ip" && !has_only_entry(shown, who, own_perms)) return std::nullopt;
   }

@@ -19,7 +19,7 @@ namespace zkr::detail {
 /// Returns the permissions that an ACL gives to world:anyone.
 [[nodiscard]] std::int32_t public_permissions(const acl_list& acl) noexcept;
 
-/// Whether any client can list, delete and replace a znode's children, if world:anyone has these permissions on the znode.
+/// Whether these permissions of world:anyone on a znode let every client list, delete and replace its children.
 [[nodiscard]] constexpr bool exposes_children(std::int32_t public_perms) noexcept {
   return (~public_perms & (perms::create | perms::remove | perms::read)) == 0;
 }

@@ -14,8 +14,8 @@
 namespace zkr::detail {
 namespace {
 
-/// Runs the writes of one grant's payload one after another. A write may need several attempts, so the retry of an earlier
-/// write could otherwise overwrite a later write.
+/// Serializes the writes of a lock holder's payload (the application's data in the holder's znode). A write may need several
+/// attempts. Without this class, the retry of an earlier write could overwrite a later write.
 class payload_order {
  public:
   using key = std::shared_ptr<grant_state>;

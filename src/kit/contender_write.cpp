@@ -18,8 +18,8 @@ void contender_write_machine::on_read(settled<node> seen) {
   if (!seen) return refused(seen.error());
   if (seen->stat.czxid != what_.czxid)
     return refused(own_error(errc::no_node, "the znode now belongs to another contender"));
-  // Skips the write if the payload is unchanged. The holder writes anyway, because only a write tests that it still holds
-  // the grant.
+  // Skips the write if the payload is unchanged. A lock holder writes anyway, because only the write checks that the lock is
+  // still held.
   if (!is_by_holder() && detail::payload_of(*seen) == what_.payload) return succeed();
   enter("writing");
   ++unanswered_writes_;

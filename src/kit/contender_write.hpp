@@ -14,12 +14,13 @@ struct contender_write {
   std::string path;
   std::int64_t czxid = 0;
   std::string payload;
-  /// The holder's only_while() condition. It is empty if another client writes.
+  /// The lock holder's only_while() condition. It is empty if the writer is not the holder.
   transaction condition = {};
 };
 
-/// Reads the znode and writes at the version that it has read, so that it never erases the mark with which `zkr break` asks
-/// the holder to stop. After a conflict or a lost reply, the machine starts again.
+/// Replaces the payload of a contender's znode. `zkr break` may put a mark into the same data, to ask the holder to stop. To
+/// preserve that mark, the machine reads the znode and makes its write conditional on the version read. After a conflict or
+/// a lost reply, the machine starts again.
 class contender_write_machine final : public settled_machine {
  public:
   explicit contender_write_machine(contender_write what)

@@ -45,9 +45,9 @@ class marked_commit_machine final : public recipes::settled_machine {
     commit_once(std::move(transaction_.set(marker_, uuid_, seen_.version)), on_committed, seen_);
   }
 
-  /// Called when the server has rejected a retry, while an earlier attempt with a lost reply may still arrive. The caller's
-  /// conditions could be true again by then. This function therefore raises the marker znode's version, which every attempt
-  /// checks. It then reads the marker, which contains our UUID if an earlier attempt has already been applied.
+  /// Called when the server has rejected a retry of the transaction. An earlier attempt with a lost reply may still arrive,
+  /// and succeed if the caller's conditions have become true again. Every attempt checks the marker znode's version, so this
+  /// function raises that version. It then reads the marker, which contains our UUID if an earlier attempt was applied.
   void make_final(const error& rejection, std::size_t marker_at) {
     const auto on_read = [this, rejection, marker_at](recipes::settled<node> marker) {
       if (marker && marker->data == uuid_) {
@@ -68,7 +68,7 @@ class marked_commit_machine final : public recipes::settled_machine {
   std::string uuid_;  // what the transaction writes to its marker
 };
 
-/// Sends the requests of a marked_commit_machine as one user operation: within max_in_flight, one deadline and one session.
+/// Runs a marked_commit_machine as one user call. Its requests respect max_in_flight, and share a deadline and a session.
 class marked_commit final : public detail::multi_step_operation<recipes::committed> {
  public:
   marked_commit(const operations& client, transaction writes, const created& marker, call_options wait)
@@ -122,8 +122,8 @@ class marked_commit final : public detail::multi_step_operation<recipes::committ
   handler<Answer> answered(recipes::tag which) {
     return step<Answer>([this, which](const result<Answer>& answer) { take(which, answer); });
   }
-  /// Passes a reply to the machine. That includes a rejection by the server and a temporary error, because the machine must
-  /// retry its requests in the right order. Any other error ends the call.
+  /// Passes a reply to the machine. The machine also gets the server's rejections and temporary errors, because the machine
+  /// must retry its requests in the right order. Any other error ends the call.
   template <typename Answer>
   void take(recipes::tag which, const result<Answer>& answer) {
     if (!answer) {
@@ -157,7 +157,7 @@ class resolved_commit final : public detail::multi_step_operation<recipes::commi
         writes_(std::move(writes)) {}
 
  private:
-  /// The sequential creates that have one prefix, and the search for their names.
+  /// The search for the znode names that the transaction's sequential creates with one common prefix have received.
   struct sequence_search {
     std::vector<std::size_t> operations;
     std::vector<std::string> candidates = {};  ///< Not checked yet. The newest is last.
@@ -172,9 +172,9 @@ class resolved_commit final : public detail::multi_step_operation<recipes::commi
     pin_session([this] { create_marker(); });
   }
 
-  /// Creates the marker znode, under a new name for each attempt. With a reused name, a delayed create could recreate the
-  /// marker after its deletion. A delayed attempt of the transaction would then pass its check of the marker, and be
-  /// applied twice.
+  /// Creates the marker znode, under a new name for each attempt. If a name were reused, a delayed create could recreate the
+  /// marker after its deletion. A delayed attempt of the transaction would then find the marker version that it expects, and
+  /// the transaction would be applied twice.
   void create_marker() {
     marker_ = join_path(path(), "_commit_" + recipes::random_uuid(steps()));
     auto made = step<created>([this](const result<created>& marker) { on_marker(marker); });
@@ -294,8 +294,9 @@ class resolved_commit final : public detail::multi_step_operation<recipes::commi
   int failed_markers_ = 0;
   recipes::committed results_;
   std::int64_t zxid_ = 0;
-  std::set<std::string> created_by_name_;            // Created with fixed names, which may look like sequential names.
-  std::map<std::string, sequence_search> searches_;  // by prefix; their operations are in reverse order
+  // The paths of the transaction's non-sequential creates. The search for sequential names skips them.
+  std::set<std::string> created_by_name_;
+  std::map<std::string, sequence_search> searches_;  // Keyed by prefix. Each lists its operations last first.
 };
 
 }  // namespace

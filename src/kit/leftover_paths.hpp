@@ -11,8 +11,8 @@
 
 namespace zkr::detail {
 
-/// Counts the persistent parent znodes that the recipes of one client create, and warns once if very many are never
-/// deleted. It needs no lock, because it runs only on the strand of the client's recipe machines.
+/// Counts the persistent parent znodes that the recipes of one client create. Warns once if the count reaches `many` and the
+/// application does not seem to delete them. Only the client's inner strand uses this class, so it needs no lock.
 class leftover_paths {
  public:
   static constexpr std::size_t many = 1000;

@@ -13,8 +13,8 @@
 namespace zkr::detail {
 namespace {
 
-/// Polls the holder's znode, and takes the step of `zkr break` that is due. Every step may be repeated, so a lost reply
-/// needs no handling of its own.
+/// Runs `zkr break`: polls the holder's znode, and takes the next step when it is due. Every step is safe to repeat, so a
+/// lost reply needs no special handling.
 class lock_breaker final : public multi_step_operation<break_result> {
  public:
   lock_breaker(operations client, break_request request)
@@ -35,7 +35,8 @@ class lock_breaker final : public multi_step_operation<break_result> {
   /// The limit for writes that are retried without a pause.
   static constexpr int most_attempts = 5;
   static constexpr duration poll_interval = std::chrono::milliseconds(100);
-  /// The interval after a write has erased the break mark. It is short, so that the holder is likely to see the next mark.
+  /// The poll interval once another write has erased the break mark (the request to stop). It is short, so that the mark is
+  /// restored quickly and the holder is likely to see it.
   static constexpr duration short_poll_interval = std::chrono::milliseconds(10);
 
   void begin() override { poll(); }
@@ -80,8 +81,9 @@ class lock_breaker final : public multi_step_operation<break_result> {
     (now - *asked_at_) / 2 < holder_timeout() ? wait() : finish(break_result::overwritten);
   }
 
-  /// Returns how long to wait for the holder. A lease ends within the session timeout. Without `request_.lease`, the break
-  /// may have to wait for the session to expire. That takes up to a tick more, and a tick can be half of the timeout.
+  /// Returns how long to wait for the holder. If `request_.lease` is set, the break waits for the holder's lease, which ends
+  /// within the session timeout. Otherwise the break may have to wait for the holder's session to expire. Expiry can come
+  /// one tick after the timeout, and a tick can be half of the timeout.
   [[nodiscard]] duration holder_timeout() const {
     const auto timeout = request_.lease ? *request_.lease : request_.longest_session();
     return timeout + timeout / 10 + (request_.lease ? duration::zero() : timeout / 2);
@@ -120,8 +122,8 @@ class lock_breaker final : public multi_step_operation<break_result> {
 
   void delete_znode() {
     transaction removal;
-    // All leaders of a claim_election use the same path, so the znode may be the next leader's by now. A new leader changes
-    // the epoch znode, so the deletion is made conditional on the epoch's version.
+    // All leaders of a claim_election use the same path, so the znode may belong to the next leader by now. Each new leader
+    // writes the epoch znode. The deletion therefore requires the epoch version that was read before.
     if (is_claim()) recipes::set_at(removal, request_.epoch_path, epoch_.data, epoch_.stat.version);
     if (mark_) {
       recipes::remove_at(removal, request_.path, mark_->version);
@@ -136,8 +138,8 @@ class lock_breaker final : public multi_step_operation<break_result> {
                          }));
   }
 
-  /// Called when the holder's znode is gone. A writer of a shared_mutex may have downgraded, which replaces its znode with
-  /// a reader's znode of the same sequence number. It then still holds the lock, so the break continues with that znode.
+  /// Called when the holder's znode is gone. The writer of a shared_mutex may have downgraded to a read lock. A downgrade
+  /// replaces the writer's znode with a reader's znode of the same sequence number, so the break continues with that znode.
   void on_gone() {
     if (node_name(request_.path).find(writer_pattern) == std::string_view::npos) return end(break_result::gone);
     request_.path.replace(request_.path.rfind(writer_pattern), writer_pattern.size(), reader_pattern);
@@ -168,7 +170,8 @@ class lock_breaker final : public multi_step_operation<break_result> {
     is_transient(why) || holder_left ? wait() : finish(why);
   }
 
-  /// Ends the break. A cancelled break leaves its mark in the holder's data, and a failed break removes the mark.
+  /// Ends the break. If the break has failed, it first removes the request to stop (the mark) from the holder's data. A
+  /// cancelled break leaves the mark there.
   void finish(const result<break_result>& outcome, int attempt = 1) {
     const bool stands = outcome ? *outcome == break_result::deleted : outcome.error().code() == errc::cancelled;
     if (stands || !holder_ || !is_marked(*holder_)) return end(outcome);
@@ -182,7 +185,7 @@ class lock_breaker final : public multi_step_operation<break_result> {
   }
 
   break_request request_;
-  std::optional<node> holder_;  ///< As it was last read.
+  std::optional<node> holder_;  ///< The holder's znode, as last read.
   std::optional<standing_mark> mark_;
   bool was_erased_ = false;
   int conflicts_ = 0;  ///< How often the first write of the mark has failed with `bad_version`.

@@ -14,8 +14,8 @@ enum class break_result {
   gone,        ///< The holder has deleted its znode, or its session has expired.
   deleted,     ///< The break has deleted the znode.
   unanswered,  ///< The holder's session is alive and has not responded. The znode has its former data again.
-  /// As `unanswered`, but `lease` was given. Another client has written the znode, so the holder may not have seen the
-  /// request to stop.
+  /// The break has given up although `break_request::lease` was set. Another client has written the znode, so the holder may
+  /// not have seen the request to stop. Otherwise this is like `unanswered`.
   overwritten,
 };
 
@@ -31,7 +31,7 @@ struct break_request {
   /// Called when the holder has been asked to stop. The holder loses its grant at its next lease renewal.
   std::function<void()> on_asked = {};
   std::stop_token stop = {};
-  /// The czxid of the holder's znode, which distinguishes it from a later znode at that path. With 0, the first read sets it.
+  /// The czxid of the holder's znode, to tell it from a later znode at that path. If it is 0, the first read supplies it.
   std::int64_t czxid = 0;
 };
 

@@ -65,8 +65,8 @@ class lease_claim {
   std::optional<std::multimap<znode, bool>::iterator> entry_;
 };
 
-/// Holds a grant on the application's znode. Its name need not be unique, and a lease renewal cannot distinguish it
-/// from a later znode with the same name. The machine therefore watches the znode, and recognizes it by its czxid.
+/// Holds a lease on a znode that the application has created. The znode's name may be reused, and a lease renewal cannot
+/// tell the znode from a later one with that name. The machine therefore watches the znode, and recognizes it by its czxid.
 class node_lease_machine final : public recipes::settled_machine {
  public:
   node_lease_machine(const void* core, std::string path, node_lease_options options)
@@ -102,7 +102,7 @@ class node_lease_machine final : public recipes::settled_machine {
     return stat.czxid == czxid_ && stat.ephemeral_owner == session_id();
   }
 
-  /// A child watch reports the deletion, and a write of the data does not consume it.
+  /// Watches for the znode's deletion. A child watch is used, because a write of the znode's data does not trigger it.
   void watch() {
     ask(recipes::list_children{path(), true}, &node_lease_machine::on_checked,
         [this](watch_event_type change) { change == watch_event_type::removed ? on_deleted() : watch(); });
@@ -148,7 +148,7 @@ class node_lease_machine final : public recipes::settled_machine {
     });
   }
 
-  /// Also reports the error, because the holder may not be waiting for the result of its release.
+  /// Fails the release. The error is also reported to the observer, because the holder may not be waiting for the result.
   void give_up_removal(const error& why) {
     report(why);
     fail(why);

@@ -14,9 +14,9 @@ class read_batcher {
  public:
   using batch = read_queue::batch;
   enum class urgency : std::uint8_t {
-    /// Reads wait until they fit the read_budget and the send window, and until the machine has all replies of a batch.
+    /// Reads wait until they fit the read_budget and the send window. They also wait while a batch's replies are delivered.
     may_wait,
-    at_once  ///< Another request is about to follow the reads.
+    at_once  ///< The reads must be sent now, because another request follows them.
   };
 
   [[nodiscard]] static bool accepts(const read_node& read) noexcept { return !read.watch && !read.beyond_chroot; }

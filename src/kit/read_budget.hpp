@@ -13,10 +13,9 @@ namespace zkr::recipes {
 
 /// Limits the size of the replies to batched reads.
 ///
-/// A server builds the whole reply to a `multiRead` in memory, several times over, and most releases have no limit for it. The client
-/// cannot ask for the sizes in advance without a request per znode, so this class estimates them from the znodes that
-/// have been read: the znode's siblings, and the other znodes at the same depth. Without such samples, it assumes that a
-/// znode is as large as servers allow by default.
+/// A server holds several copies of a `multiRead` reply in memory, and most releases do not limit the reply's size. Asking
+/// for the sizes in advance would cost a request per znode. This class therefore estimates a znode's size from earlier reads
+/// of its siblings and of other znodes at the same depth. Without such reads, it assumes the default `jute.maxbuffer`.
 ///
 /// The class is not thread-safe.
 class read_budget {
@@ -28,8 +27,8 @@ class read_budget {
   ///
   /// @return False if the read does not fit.
   [[nodiscard]] bool admit(std::string_view path);
-  /// Records that a znode has just been written. The write counts as a sample of size 0 for its directory, which lowers the
-  /// estimate and admits more reads at once. Otherwise a reader could not keep up with the writers in a new directory.
+  /// Records that a znode has just been written, by adding a sample of size 0 to the size estimate for its siblings. The
+  /// lower estimate admits more reads at once. Otherwise a reader could not keep up with the writers in a new directory.
   void note_write(std::string_view path);
   /// Forgets the reads in flight, so that the whole budget is free again. It is called for urgent reads, which cannot wait
   /// for earlier replies. Those reads go into a separate request, so no single reply exceeds the budget.

@@ -42,7 +42,7 @@ void read_queue::settle(const batch& sent, const result<std::vector<result<node>
       if (one) {
         bytes = one->data.size();
       } else if (sent[i].is_small && one.error().code() == errc::no_node) {
-        bytes = 0;  // Only with `is_small` does a missing znode count as a sample of size 0.
+        bytes = 0;  // The recipe allows a missing znode to count as an empty one.
       }
     }
     budget_.settle(sent[i].path, bytes);

@@ -52,8 +52,8 @@ void start_here(unique_function<void()> start) {
   start();
 }
 
-// Moves the destruction of a handler from an internal thread to the application's executor. A simulation needs no such move,
-// because its only thread is also the application's.
+// If this is an internal thread, passes the handler to the application's executor to be destroyed there. A simulation skips
+// this, because its only thread is also the application's.
 void destroy_handler(const operations& client, std::shared_ptr<void> handler) {
   const auto& core = recipe_access::core(client);
   if (!core || !core->runtime().may_block() || !core->dispatch().in_internal_work()) return;
@@ -127,7 +127,8 @@ class limited final : public detail::completion, public std::enable_shared_from_
   }
 
   void run() override { end_on_strand(errc::closed); }
-  /// The handler is a step of a recipe or wakes a blocked thread, so it does not wait for the application's executor.
+  /// Called when the client is destroyed. The handler does not go through the application's executor, because it only
+  /// continues a recipe or wakes a blocked thread.
   void end_with_client(const std::shared_ptr<completion>& /*self*/) override { run(); }
 
   void drop_handler() noexcept override {
@@ -201,7 +202,7 @@ std::shared_ptr<void> keep_reading(const operations& client) {
 }
 
 unique_function<bool()> whether_held(const grant& held) {
-  // The pointer is weak to avoid a cycle, because the grant's client may own the object that holds this function.
+  // The pointer is weak to avoid a cycle: the grant refers to its client, and the client may own the returned function.
   return [state = std::weak_ptr(detail::grant_access::state(held))] {
     const auto one = state.lock();
     return one && one->held();
@@ -285,8 +286,8 @@ report_gate::report_gate(const operations& client, unique_function<void()> on_en
     : client_(client), state_(std::make_shared<ending_state>(std::move(on_end), is_alive(client))) {}
 
 void report_gate::run(unique_function<void()> report) const {
-  // Once the client has shut down, run_handler() would call the report on this thread, possibly inside a destructor. The
-  // report is therefore dropped, unless it belongs on the client's inner strand or this thread is already on its strand.
+  // Once the client has shut down, run_handler() would call `report` on this thread, possibly inside a destructor. The
+  // report is therefore dropped, unless its strand is the client's inner strand or is already running on this thread.
   if (const auto& core = recipe_access::core(client_);
       core && !is_alive(client_) && static_cast<const ending_state&>(*state_).began_with_client) {
     const auto where = core->dispatch().strand_of(recipe_access::handlers(client_));

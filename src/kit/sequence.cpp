@@ -52,9 +52,9 @@ contender_list sort_contenders(const std::vector<std::string>& names, const std:
   std::sort(list.unknown.begin(), list.unknown.end());
   if (list.ordered.empty()) return list;
 
-  // Sorts by each sequence number's distance from an arbitrary contender's number, which handles wraparound as
-  // sequence_before() does. Unlike sequence_before(), this is a total order for any numbers. std::sort needs that, and any
-  // client can create children with arbitrary numbers.
+  // Sorts the contenders by the distance of their sequence numbers from `origin`, which handles wraparound.
+  // sequence_before() handles wraparound too, but is not a total order for arbitrary numbers. std::sort needs a total order,
+  // and other clients can create children with any number.
   const auto origin = list.ordered.front().sequence;
   std::sort(list.ordered.begin(), list.ordered.end(), [origin](const contender& a, const contender& b) {
     const auto from_a = sequence_distance(a.sequence, origin);

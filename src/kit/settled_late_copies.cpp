@@ -43,7 +43,7 @@ std::vector<std::string> deletions_of(const operation& what) {
   return paths;
 }
 
-/// The path of a read that shows a znode's owner, or null.
+/// Returns the path that `what` reads, if its reply includes the znode's ephemeral owner. Otherwise returns null.
 const std::string* path_read_by(const operation& what) {
   if (const auto* read = std::get_if<read_node>(&what)) return &read->path;
   const auto* check = std::get_if<check_exists>(&what);
@@ -91,7 +91,7 @@ settled_machine::awaited& settled_machine::send_with_rule(operation&& what, late
   const auto flight = next_flight();
   note_creates(flight, what);
   auto& sent = send(flight, std::move(what), std::move(then));
-  // A delayed attempt needs no countermeasure and there is no `in_doubt` callback, so the write is retried like a read.
+  // Without a `late_copy` rule to carry out or an `in_doubt` callback to run, a lost write is simply retried, like a read.
   if (!in_doubt && rule.rule_ == late_copy::rule::none) return sent;
   sent.lost = if_lost::look;
   if (raises) sent.rule = std::make_unique<late_copy>(rule);
@@ -114,7 +114,7 @@ void settled_machine::carry_out(tag flight, const late_copy& rule, const callbac
     }
     if (!in_doubt) return fail(own_error(errc::connection_loss).set_sent(outcome::unknown));
     owes_barrier_ = true;
-    in_doubt(*this, start{});  // It ignores the event.
+    in_doubt(*this, start{});  // The callback ignores its event argument.
     owes_barrier_ = false;
   };
   if (raises) return stop_copy(rule, resolve);
@@ -146,8 +146,9 @@ void settled_machine::keep_only_rule(awaited& write) {
   };
 }
 
-/// Called when the machine is ending. Raises the version that each unanswered write expects, without waiting for its reply.
-/// The application may start its next call at once, and a delayed write must not be applied after that call's requests.
+/// Called when the machine is ending. Raises the znode version that each unanswered write expects, so that the write cannot
+/// be applied later. This does not wait for the write's reply, because the application may start its next call at once. The
+/// old write must not be applied after that call's requests.
 void settled_machine::stop_unanswered_copies() {
   std::vector<late_copy> rules;
   std::erase_if(awaited_, [&](const auto& entry) {
@@ -162,10 +163,9 @@ void settled_machine::raise_version(const std::string& path, std::int32_t versio
   raise_until_answered(late_copy::raise_version(path, version, guard), then, lasting::state);
 }
 
-// Raises a znode's version by rewriting its data, so that a lost write which expects the old version fails. It retries
-// until the server replies. A rejection ends the retries too, because the server would also reject a lost write of that
-// znode. One gap remains: if this client lacks WRITE permission, a lost transaction that only checks the version can still
-// be applied.
+// Raises a znode's version by rewriting its data, so that a lost write which expects the old version fails. The rewrite is
+// retried until the server replies. If the server rejects the rewrite, it would also reject a lost write to that znode. The
+// exception is a lost transaction that only checks the version: it can be applied without WRITE permission.
 void settled_machine::raise_until_answered(const late_copy& rule, const std::function<void()>& then, lasting how_long) {
   const auto on_read = [=, this](machine&, const event& what) {
     const settled<node> found(std::get<reply>(what).value);
@@ -184,11 +184,10 @@ void settled_machine::raise_until_answered(const late_copy& rule, const std::fun
 
 // ---- ephemeral znodes that a late copy may create -------------------------------------------------------------------
 //
-// When an ephemeral create loses its reply, the client does not know whether the machine uses the znode, and so does not
-// delete it as a leftover. The client resolves the create when a reply shows the znode, a retry or a deletion.
-// Alternatively, the machine gives the znode up with disown(). The machine must not disown a create that the client has
-// already resolved, because the call could then hit another machine's later create of the same path. `open_creates_`
-// therefore follows the same replies as the client.
+// When an ephemeral create loses its reply, the client records the create as unresolved. The client does not delete the
+// znode yet, because the machine may be using it. The record is resolved by a later reply to a read, a retry or a deletion
+// of that znode, or by the machine's call of disown(). A disown() for a resolved record could hit another machine's later
+// create of the same path. To avoid that, `open_creates_` mirrors the client's records, using the same replies.
 
 settled_machine::open_create* settled_machine::note_creates(tag flight, const operation& what) {
   auto paths = ephemerals_of(what);
@@ -196,7 +195,7 @@ settled_machine::open_create* settled_machine::note_creates(tag flight, const op
                        : &open_creates_.emplace_front(open_create{.paths = std::move(paths), .flight = flight});
 }
 
-/// Counts one more unresolved attempt of an ephemeral create, whose reply was lost and which is about to be retried.
+/// Called before a request with a lost reply is retried. If the request creates an ephemeral znode, counts the new attempt.
 void settled_machine::note_lost_attempt(const awaited& one) {
   if (ephemerals_of(*one.what).empty()) return;
   for (auto& open : open_creates_) {
@@ -219,7 +218,7 @@ void settled_machine::resolve_creates(tag which, const awaited& one, const resul
     }
     if (!value) return;
     const auto* read = std::get_if<node>(&*value);
-    // A transaction is atomic, so one of its znodes shows the outcome for all.
+    // The owner of one znode shows the outcome for all znodes of the same write, because a transaction is atomic.
     if ((read != nullptr ? read->stat : std::get<stat_t>(*value)).ephemeral_owner != session_id())
       return disown_creates(is_shown);
     std::erase_if(open_creates_, is_shown);
@@ -240,8 +239,8 @@ void settled_machine::resolve_creates(tag which, const awaited& one, const resul
     if (value || (is_missing && std::holds_alternative<remove_node>(*one.what))) {
       forget_create(path);
     } else if (is_missing) {
-      // The machine has tried to delete this znode, so it no longer wants it. The client cannot infer that from a failed
-      // transaction, so the machine disowns the znode explicitly.
+      // The machine's transaction has tried to delete this znode, so the machine no longer wants the znode. The client
+      // cannot infer that from a failed transaction, so the machine calls disown().
       disown_creates([&](const open_create& open) { return includes_path(open.paths, path); });
     }
   }

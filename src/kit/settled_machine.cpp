@@ -13,7 +13,7 @@
 namespace zkr::recipes {
 namespace {
 
-/// Points the machine to the driver's list of actions for one event, and resets the pointer even if the derived class throws.
+/// Points `place` to the driver's list of actions during one event. Resets the pointer even if the machine throws.
 class lent_actions {
  public:
   lent_actions(actions*& place, actions& out) noexcept : place_(place) { place_ = &out; }
@@ -84,7 +84,7 @@ void settled_machine::dispatch(const event& what) {
   }
 }
 
-/// Runs after every event. Finished writes are erased only here, because elsewhere a write may be running its callback.
+/// Runs after every event. Finished writes are erased only here, where no write can be running its callback.
 void settled_machine::finish_event() {
   writes_.remove_if([](const settled_write& one) { return one.is_done(); });
   if (life_ == life::ending) stop_unanswered_copies();
@@ -107,7 +107,7 @@ void settled_machine::begin_session() {
   has_session_ = true;
   session_ends_ = false;
   // Checks whether each pending write was applied in the previous session. If the derived class still waits for such a
-  // result, it gets that result instead of a call of begin(), which could repeat the write.
+  // write, it gets the write's result. begin() is then not called, because begin() could repeat the write.
   bool answer_comes = false;
   for (auto& one : writes_) {
     answer_comes = answer_comes || one.is_awaited();
@@ -119,10 +119,11 @@ void settled_machine::begin_session() {
 void settled_machine::end_session() {
   if (release_is_unconfirmed()) {
     auto why = own_error(errc::ownership_lost, "the session ended before the server confirmed a release");
-    if (!has_grant_) why.set_sent(outcome::unknown);  // A release can write something, such as a dead letter.
+    // The release may have written data, such as a queue's dead letter.
+    if (!has_grant_) why.set_sent(outcome::unknown);
     blame(std::move(why));
   }
-  // A grant that is still pending is withdrawn here. If the caller has the grant, the lease keeper reports the loss.
+  // Withdraws a grant that the caller has not received yet. If the caller has the grant, the lease keeper reports the loss.
   if (!was_granted_) drop_grant();
   has_grant_ = has_session_ = false;
   discarding_ = giving_back_ = 0;  // The servers delete the ephemeral znodes with the session.
@@ -134,8 +135,8 @@ void settled_machine::end_session() {
     go_on("between_sessions");
     on_session_over();
   }
-  // This can run the callback of a pending transaction. It comes after on_session_over(), so that the derived class already
-  // knows in that callback that the session has ended.
+  // end_with_session() can run the callback of a pending transaction. It is called after on_session_over(), so that the
+  // derived class already knows that the session has ended.
   for (auto& one : writes_) one.end_with_session();
   late_commit_ = late_commit::none;
   open_creates_.clear();
@@ -145,9 +146,10 @@ void settled_machine::on_session_over() {
   if (is_over()) end();
 }
 
-/// The client can send nothing more, so the machine finishes in this event, without deleting its znodes or stopping its lost writes.
+/// Called when the client can send nothing more. The machine ends at once, without cleaning up znodes or lost writes.
 void settled_machine::close() {
-  for (const auto& one : writes_) has_written_ = has_written_ || !one.is_ephemeral();  // It cannot be undone now.
+  // A pending write to a persistent znode may have been applied, and can no longer be undone.
+  for (const auto& one : writes_) has_written_ = has_written_ || !one.is_ephemeral();
   if (!was_granted_ || release_is_unconfirmed()) {
     auto why = interruption(errc::closed);
     if (was_granted_ && !has_grant_) why.set_sent(outcome::unknown);  // The release has been sent.
@@ -177,8 +179,8 @@ void settled_machine::drop_grant() {
 void settled_machine::lose_grant(const error& why) {
   if (!std::exchange(has_grant_, false)) return;
   if (was_granted_) blame(own_error(errc::ownership_lost, why.message()));
-  // Records the error only if a new znode would not help. As long as no error is recorded, is_over() stays false, and the
-  // derived class may try again with a new znode.
+  // Records the error only if a retry with a new znode would not help. While no error is recorded, is_over() stays false, so
+  // the derived class may retry.
   if (!is_retryable_loss(why)) blame(why);
   on_grant_ended();
 }
@@ -197,8 +199,8 @@ bool settled_machine::release_is_unconfirmed() const noexcept {
 void settled_machine::enter(std::string_view state) {
   go_on(state);
   ++states_entered_;
-  // forget() drops the requests of the old state. The servers may still apply an unanswered write, so each such write first
-  // gets an entry that outlasts the state and still carries out its `late_copy` rule.
+  // forget() drops the requests of the old state, but the servers may still apply an unanswered write. keep_only_rule()
+  // makes the entry of each such write survive forget(), so that its `late_copy` rule can still block the write.
   for (auto& [which, one] : awaited_) {
     if (one.rule && one.lasts == lasting::state) keep_only_rule(one);
   }

@@ -22,8 +22,8 @@ settled_machine::awaited& settled_machine::send_unrepeated(tag flight, operation
 settled_machine::awaited& settled_machine::send(tag flight, operation&& what, callback&& then, callback&& otherwise) {
   const bool is_read = std::holds_alternative<read_node>(what) || std::holds_alternative<check_exists>(what) ||
                        std::holds_alternative<list_children>(what);
-  // If this is the first read of an `in_doubt` callback, it checks whether a write with a lost reply was applied. A write
-  // barrier is sent first, because a lagging server may not have that write yet.
+  // The first read of an `in_doubt` callback checks whether a write with a lost reply was applied. A write barrier is sent
+  // before that read, because a lagging server may not have the write yet.
   if (std::exchange(owes_barrier_, false) && is_read) send_fence(flight, path_);
   auto& one = send_unrepeated(flight, operation(what), std::move(then));
   one.what = std::make_unique<operation>(std::move(what));
@@ -56,8 +56,8 @@ tag settled_machine::last_flight() const {
   return last->second.flight;
 }
 
-/// Returns the sent and unanswered requests in the same group as `one`. A group (`flight`) is a request and the reads that
-/// ask_behind() has added to it. They were sent together, so their entries are adjacent.
+/// Returns the unanswered requests in the same group as `one`, except those that wait to be resent. A group (`flight`) is a
+/// request and the reads that ask_behind() has added. A group is sent together, so its entries in `awaited_` are adjacent.
 std::vector<tag> settled_machine::flight_around(awaited_by_tag::const_iterator one) const {
   const auto flight = one->second.flight;
   while (one != awaited_.begin() && std::prev(one)->second.flight == flight) --one;
@@ -97,8 +97,8 @@ void settled_machine::take_reply(const event& what) {
     if (in_doubt) in_doubt(*this, what);
     return;
   }
-  // The request was not applied, or is safe to retry. It is resent with the repeatable requests of its group. Any other
-  // write of that group waits for its own reply.
+  // The request was not applied, or is safe to retry. It is resent, together with the requests of its group (`flight`) that
+  // are safe to repeat. Any other write of that group waits for its own reply.
   if (kind == trouble::in_doubt) note_lost_attempt(found->second);
   for (const auto each : flight_around(found)) {
     if (each == which || awaited_.at(each).lost == if_lost::repeat) send_anew(each);
@@ -143,7 +143,8 @@ void settled_machine::wake(tag which, const event& what) {
   if (then) then(*this, what);
 }
 
-/// The client drops a watch when its owner is destroyed, which happens when the entry is erased.
+/// Returns an owner object for the watch of request `which`. Erasing the request's entry destroys the owner, and the client
+/// then drops the watch.
 std::optional<std::weak_ptr<const void>> settled_machine::owner_of_watch(tag which) {
   const auto found = awaited_.find(which);
   if (found == awaited_.end()) return std::weak_ptr<const void>();
@@ -161,8 +162,7 @@ void settled_machine::stop(tag timer) {
 }
 
 /// Forgets the requests, watches and timers of the current state, or with `lasting::session` those of the whole session. A
-/// read that waits for the outcome of a write is kept at the end of a session, because the next session may find that
-/// outcome.
+/// read that is `held_back` until a write's outcome is known survives the session. The next session may find that outcome.
 void settled_machine::forget(lasting up_to) {
   std::erase_if(awaited_, [&](const auto& entry) {
     const auto& [which, one] = entry;
@@ -177,8 +177,8 @@ void settled_machine::forget(lasting up_to) {
 void settled_machine::make_directory(std::string_view directory, const directory_options& how) {
   if (directory.size() <= 1) return;
   const auto parent = parent_path(directory);
-  // Only `path_` and its descendants may be containers. The server deletes an empty container with its data and its ACL, and
-  // the application may use the ancestors of `path_`.
+  // Only the recipe's own directory `path_` and its descendants may be containers. The application may use the ancestors of
+  // `path_`, and the server would delete an empty container together with its data and its ACL.
   const bool is_ours = parent == path_ || parent.starts_with(path_ + '/');
   make_directory(parent, {is_ours ? how.mode : create_mode::persistent, how.acl});
   std::erase_if(refused_directories_, [&](const error& one) { return one.path() == directory; });
@@ -199,9 +199,9 @@ void settled_machine::make_directory(std::string_view directory, const directory
   send_unrepeated(next_flight(), std::move(what), std::move(note));
 }
 
-/// Returns the error that kept make_directory() from creating `directory`, if there is one. An ancestor's error is used
-/// only if the directory's own create has failed with `no_node`. That is because Apache ZooKeeper checks the ACL first, so
-/// the create of an ancestor can fail with `no_auth` although the ancestor exists.
+/// Returns the error that kept make_directory() from creating `directory`, if there is one. An ancestor's error is used only
+/// if the directory's own create has failed with `no_node`. Otherwise the ancestor's error may mean nothing: Apache
+/// ZooKeeper checks the ACL first, so even the create of an existing ancestor can fail with `no_auth`.
 std::optional<error> settled_machine::why_missing(std::string_view directory) const {
   if (directory.size() <= 1) return error(errc::no_node, "create", "/", "the chroot does not exist");
   const auto refusal = std::find_if(refused_directories_.begin(), refused_directories_.end(),
@@ -218,9 +218,10 @@ struct settled_machine::discarded {
 
   std::string path;
   bool of_grant = false;
-  bool in_doubt = false;  ///< An earlier attempt may have removed it.
+  bool in_doubt = false;  ///< An earlier attempt may have deleted the znode.
   bool reported = false;
-  std::optional<set_data> note = std::nullopt;  ///< Written together with the first attempt.
+  /// An optional write that shares a transaction with the first attempt to delete the znode.
+  std::optional<set_data> note = std::nullopt;
 
   [[nodiscard]] operation attempt() const {
     if (!note) return remove_node{path};

@@ -112,9 +112,9 @@ settled_machine::settled_write::settled_write(settled_machine& of, operation wha
                                     " could not be told from that of another client; put the latest uuid() into it, as "
                                     "settled_machine.hpp describes"));
   }
-  // The previous transaction has failed with `no_node`, but one of its attempts lost its reply and may still be applied.
-  // The machine may have created the parents, and be retrying that transaction now. This write therefore inherits the lost
-  // attempt.
+  // `undecided` means that the machine's previous transaction failed with `no_node`, while an attempt with a lost reply may
+  // still be applied. This write may be the retry of that transaction, after the machine has created the parents. It
+  // therefore counts the lost attempt as its own.
   if (is<commit>() && std::exchange(of.late_commit_, late_commit::none) == late_commit::undecided) lost_attempts_ = 1;
 }
 
@@ -169,8 +169,8 @@ void settled_machine::settled_write::send(Operation what, on_answer<Operation> t
   of_.send(flight_, std::move(what), std::move(then.call_)).lasts = lasting::session;
 }
 
-/// Makes the machine ignore the pending replies to the reads that ask_behind() has sent after this write, because those
-/// replies may show the state before the write. send_followers() resends the reads later. The write's own pending requests
+/// Makes the machine ignore the pending replies to the reads that ask_behind() has sent after this write. Those replies may
+/// show the state before the write. send_followers() resends the reads later. The write's own pending requests
 /// (`lasting::session`) are erased, because the next attempt() or look() replaces them.
 void settled_machine::settled_write::hold_back_followers() {
   for (const auto which : of_.whole_flight(flight_)) {
@@ -218,9 +218,9 @@ void settled_machine::settled_write::look() {
 }
 
 void settled_machine::settled_write::look_at_marker() {
-  // Reads the marker znode to learn whether the transaction was applied. Its data is not needed in two cases. If the
-  // transaction creates the marker under a unique name, its existence is the proof. If the transaction sets an empty
-  // ephemeral marker, which recipes reuse within a session, only the version changes.
+  // Reads the marker znode (the znode of the transaction's last operation) to learn whether the transaction was applied. The
+  // stat is enough in two cases. A marker that is created under a unique name proves it by existing. An ephemeral marker
+  // that is set to empty data proves it by its version.
   const bool stat_is_enough = creation() ? name_is_unique_ : is_ephemeral() && marker_data().empty();
   if (stat_is_enough) {
     return send(check_exists{witness()}, [this](settled<stat_t> found) {
@@ -264,7 +264,7 @@ void settled_machine::settled_write::on_listed(settled<child_list> directory) {
                                  [stem = node_name(witness())](const auto& name) { return name.starts_with(stem); });
   if (ours == names.end()) return on_missing();
   auto path = join_path(parent_path(witness()), *ours);
-  // The machine no longer wants the znode, and needs no stat to delete it.
+  // If the machine no longer waits for this create, the znode will only be deleted, so its stat is not needed.
   if (!awaited_ && is_ephemeral() && name_is_unique_) return answer(created{path, {}});
   hold_back_followers();
   send(check_exists{path}, [this, path](settled<stat_t> found) {
@@ -272,7 +272,7 @@ void settled_machine::settled_write::on_listed(settled<child_list> directory) {
       return refuse(errc::connection_loss, outcome::unknown, "another client uses the same prefix; put uuid() into it");
     if (found) return answer(created{path, *found});
     if (is_ephemeral() && found.is(errc::no_node)) return on_missing();
-    // The machine gets an error and will not use the znode. The znode is deleted, because it would block other clients.
+    // After a failed read, the machine will not use the znode. The znode is deleted, or it would block other clients.
     if (is_ephemeral() && name_is_unique_) of_.discard(path);
     fail_as_unknown(found.error());
   });
@@ -293,13 +293,13 @@ void settled_machine::settled_write::judge_create(settled<node> found) {
 }
 
 void settled_machine::settled_write::judge_set(settled<node> found) {
-  // This includes `no_node`, because the write may have been applied before the znode was deleted.
+  // Even `no_node` leaves the outcome unknown, because the write may have been applied before the znode was deleted.
   if (!found) return fail_as_unknown(found.error());
   const auto& now = found->stat;
   if (now.czxid != seen_.czxid)
     return refuse(errc::no_node, outcome::unknown, "the znode was deleted and created again");
   if (now.mzxid == seen_.mzxid) return on_missing();
-  // Our write can only have been the first after `seen_`. If there was a second write, the data no longer shows who wrote first.
+  // Our write expects the version in `seen_`, so only the next write can be ours. A second write hides that write's data.
   if (writes_between(seen_, now) != 1)
     return refuse(errc::bad_version, outcome::unknown, "other clients have written to the znode in the meantime");
   if (found->data != std::get<set_data>(what_).data) return refuse(errc::bad_version, outcome::not_applied);
@@ -368,8 +368,8 @@ void settled_machine::settled_write::on_missing() {
   answer(*rejection_);
 }
 
-/// Returns the outcome of a write that has not been applied so far. A lost attempt may still be applied, except that a
-/// delayed ephemeral create does not count, because the client deletes its znode.
+/// Returns the outcome to report for a write that has not been applied so far. It is unknown if a lost attempt may still be
+/// applied. An ephemeral create is the exception, because the client deletes the znode if a lost attempt creates it.
 outcome settled_machine::settled_write::outcome_if_missing() const {
   return lost_attempts_ == 0 || (is<create_node>() && is_ephemeral()) ? outcome::not_applied : outcome::unknown;
 }
@@ -388,8 +388,8 @@ void settled_machine::settled_write::account_for_lost_attempts(const result<repl
   if (is_numbered || (!value && !is_open)) of_.disown(witness(), lost_attempts_);
 }
 
-/// Records that the outcome of a transaction is unknown, so the caller may be using the ephemeral znodes that it creates.
-/// The client must then not delete those znodes as leftovers, unless the machine has tried to delete them itself.
+/// Called when a transaction's outcome stays unknown. The caller may be using the ephemeral znodes that the transaction
+/// creates. This function marks them, so that the client does not delete them unless the machine has tried to do so itself.
 void settled_machine::settled_write::leave_open(int attempts) {
   if (auto* const open = of_.note_creates(0, what_)) {
     open->attempts = attempts;
@@ -414,7 +414,7 @@ void settled_machine::settled_write::answer(result<reply_value> value) {
   if (lost_attempts_ != 0) account_for_lost_attempts(value);
   if (awaited_) {
     if (then_) then_(of_, reply{0, std::move(value)});
-    // Resends the ask_behind() reads after this write, which may have been waiting since the previous session ended.
+    // Resends the reads that ask_behind() has added to this write. They may have been held back since the previous session.
     if (lost_attempts_ != 0) send_followers();
   } else if (value && is<create_node>()) {
     undo(std::get<created>(*value));
@@ -423,7 +423,7 @@ void settled_machine::settled_write::answer(result<reply_value> value) {
   }
 }
 
-/// Deletes a znode that was created for a state that the machine has left.
+/// Deletes a znode that the machine no longer wants, because the machine has left the state that sent the create.
 void settled_machine::settled_write::undo(const created& made) {
   if (creation() == create_mode::ephemeral_sequential) return of_.discard(made.path);
   auto& removal = of_.writes_.emplace_back(of_, remove_node{made.path, made.stat.version}, made.stat, nullptr);
@@ -434,7 +434,8 @@ void settled_machine::settled_write::undo(const created& made) {
 void settled_machine::settled_write::abandon() {
   awaited_ = false;
   send_no_more();
-  if (is<create_node>() || is<remove_node>()) return;  // A create has to be undone, and a deletion finished.
+  // These two writes continue: a created znode must be deleted again, and a deletion must be completed.
+  if (is<create_node>() || is<remove_node>()) return;
   hold_back_followers();
   if (!std::exchange(done_, true)) leave_open(lost_attempts_ + 1);
 }

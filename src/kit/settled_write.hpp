@@ -14,7 +14,7 @@ namespace zkr::recipes {
 struct commit_trace {
   std::string path;
   bool of_children = false;  ///< The transaction created a sequential child, or deleted a child.
-  std::string data = {};     ///< Otherwise, the data that the transaction wrote last.
+  std::string data = {};     ///< If `of_children` is false, the znode's data after the transaction.
 
   /// Whether `found` shows that the transaction with this zxid has made this change.
   [[nodiscard]] bool is_on(const node& found, std::int64_t zxid) const {
@@ -59,7 +59,7 @@ class settled_machine::settled_write {
   }
   /// Returns the path of the znode that shows whether the write was applied.
   [[nodiscard]] const std::string& witness() const;
-  /// The mode in which the write creates the znode witness(). It is unset if that znode already exists.
+  /// Returns the mode in which the write creates the znode at witness(), or nothing if the write does not create that znode.
   [[nodiscard]] std::optional<create_mode> creation() const;
 
   /// The data that a transaction's last operation writes to the marker znode.
@@ -84,7 +84,7 @@ class settled_machine::settled_write {
   void look_at_marker();
   /// Decides from the marker znode whether the transaction was applied. `data` is null if only the stat was read.
   void judge_commit(const result<stat_t>& found, const std::string* data);
-  /// Reads the znodes of `traces_` one by one, and succeeds if each shows the transaction that wrote the marker.
+  /// Reads the transaction's other znodes (`traces_`). Succeeds if each was changed at the same zxid as `marker`.
   void check_traces(const stat_t& marker);
 
   void again();

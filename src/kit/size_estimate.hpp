@@ -5,7 +5,7 @@
 
 namespace zkr::recipes {
 
-/// Estimates the next of a series of sizes, for the limits that protect a server's memory. One outlier is soon forgotten.
+/// Predicts a size from earlier samples, for the limits that protect a server's memory. A single outlier is soon forgotten.
 class size_estimate {
  public:
   /// The estimate without any sample. It is the default of `jute.maxbuffer`.

@@ -167,8 +167,8 @@ void listener::readable(connection_id id) {
   if (bulky_.size() == 1) time_.post([this] { read_bulky(); });
 }
 
-// Reads one bulky connection per loop iteration, so that other readable connections are served in between. A hundred
-// connections that send continuously then delay the others by one read, not by a hundred.
+// Reads from one connection that sends continuously ("bulky") per iteration of the event loop. Other connections are served
+// in between, so a hundred bulky connections delay them by one read, not by a hundred.
 void listener::read_bulky() {
   const connection_id id = bulky_.front();
   bulky_.pop_front();
@@ -240,8 +240,8 @@ void listener::take_input(link& on, std::string_view received) {
   wait_to_read(on);
 }
 
-// Removes the processed bytes, and reserves room for the whole of a partial frame, so that the frame is not moved as it
-// grows. The buffer's size is therefore a good measure of the memory that it occupies.
+// Removes the processed bytes. If a partial frame remains, reserves room for the whole frame, so that the buffer is not
+// reallocated as the frame arrives. The buffer's size is therefore a good measure of the memory that it occupies.
 void listener::shift(received_bytes& input, std::size_t consumed) const {
   if (input.capacity() > kept_capacity && consumed != 0) {
     input.substr(consumed).swap(input);
@@ -361,8 +361,8 @@ void listener::send(link& on) {
       on.sent = 0;
       if (!take_output(on)) break;
     }
-    // Holds the output until the latest transaction before it is on disk. Even a read's reply may reveal another client's
-    // write.
+    // Holds the output back until every transaction that it may reveal is on disk. Even the reply to a read may reveal
+    // another client's write.
     if (log_ != nullptr && on.sending_zxid > log_->durable()) return hold(on);
     const wire::stream::progress done = on.bytes->write(std::string_view(on.sending).substr(on.sent));
     if (done.over) return drop(on.id);
@@ -443,8 +443,8 @@ void listener::arm() {
   if (!handshakes_.empty()) next = std::min(next, handshakes_.front().first);
   if (!delayed_.empty()) next = std::min(next, delayed_.begin()->first);
   if (next != no_deadline) next -= step_;  // step_clock() does not advance the scheduler's clock
-  // Keeps a timer that is set for an earlier time. It will find nothing to do and be set again, which is cheaper than
-  // moving the timer for every request.
+  // If the timer is already set for an earlier time, it is left alone. It then fires, finds nothing to do and is set again,
+  // which is cheaper than moving it for every request.
   if (next >= timer_at_) return;
   if (timer_ != 0) time_.cancel(timer_);
   timer_at_ = next;

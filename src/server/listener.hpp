@@ -22,9 +22,9 @@
 
 namespace zkr::backend {
 
-/// Gives each large allocation its own memory mapping. Untouched pages then cost nothing, and the memory returns to the
-/// system as soon as it is freed. In contrast, malloc keeps large blocks once some have been freed (its threshold
-/// grows; see mallopt(3)), and later trims megabytes of them at once.
+/// Gives each large allocation its own memory mapping. Untouched pages then cost nothing, and freed memory returns to the
+/// system at once. malloc would keep large freed blocks, because its mmap threshold grows (see mallopt(3)), and would later
+/// trim megabytes of them at once.
 template <typename T>
 struct mapped_allocator {
   using value_type = T;
@@ -112,7 +112,6 @@ class listener {
  private:
   using received_bytes = std::basic_string<char, std::char_traits<char>, mapped_allocator<char>>;
 
-  /// A connection and its buffers.
   struct link {
     connection_id id = 0;
     std::shared_ptr<wire::stream> bytes;
@@ -128,8 +127,8 @@ class listener {
     bool bulky = false;             ///< Its reads fill the buffer, so other connections get priority.
     bool waiting_to_read = false;
     bool waiting_to_write = false;
-    /// Waiting for the journal, because the output reveals transactions that are not on disk yet, or because the
-    /// journal has too large a backlog.
+    /// Whether the connection waits for the journal. Either its output reveals transactions that are not on disk yet, or the
+    /// journal's backlog is too large.
     bool held = false;
     bool closing = false;  ///< Close the connection as soon as all output is sent.
     connection_faults faults;
@@ -180,7 +179,7 @@ class listener {
   fault_gate faults_;
   std::multimap<time_point, connection_id> delayed_;  ///< The times at which injected delays end.
   duration step_{};                                   ///< The total by which `step_clock` has advanced the clocks.
-  std::deque<connection_id> bulky_;  ///< The bulky connections that are readable, in round-robin order.
+  std::deque<connection_id> bulky_;  ///< The readable connections with `link::bulky` set, in round-robin order.
   std::vector<connection_id> ready_;
   std::vector<connection_id> held_;  ///< Connections that wait for the journal.
   std::vector<connection_id> released_;

@@ -7,7 +7,7 @@ namespace zkr::backend {
 std::optional<error> find_invalid_option(const server_options& options) {
   const auto bad = [](const char* what) { return error(errc::invalid_argument, "start server", {}, what); };
   using std::chrono::milliseconds;
-  // Session timeouts are 32-bit milliseconds on the wire, and 20 ticks must fit.
+  // The protocol sends a session timeout as a 32-bit count of milliseconds. The default maximum of 20 ticks must fit too.
   constexpr milliseconds longest{0x7fff'ffff};
   if (options.tick_time < milliseconds(1) || options.tick_time > longest / 20)
     return bad("tick_time must be between 1 ms and 29 hours");

@@ -219,9 +219,9 @@ result<std::int64_t> server::impl::restore(std::string_view snapshot, bool after
   });
 }
 
-// Delays a restore until no client can still believe that it holds a lock. It waits for the latest deadline of a session
-// with ephemeral znodes, because a lease ends before its session's deadline. The wait blocks the server's thread, so no
-// client can renew its lease meanwhile.
+// Delays a restore until no client can still believe that it holds a lock. A lock's lease ends before its session's
+// deadline, so it is enough to wait for the latest deadline among the sessions that own ephemeral znodes. The wait blocks
+// the server's thread, so no client can renew its lease meanwhile.
 bool server::impl::wait_out_leases() {
   const time_point start = listener->now().now;
   time_point end = start;

@@ -109,7 +109,7 @@ struct server::impl {
   // Call it after the server's thread has ended. It saves a snapshot if the files no longer hold the whole state.
   void stop_disk();
 
-  // Runs on the server's thread. Closes all connections, because any further reply could report a write that is lost.
+  // Handles a disk failure on the server's thread. Closes all connections, because a reply could report a lost write.
   void fail(const error& why) {
     {
       const std::lock_guard lock(mutex);

@@ -8,7 +8,6 @@
 
 namespace zkr::backend {
 
-/// Appends formatted text to `to`.
 template <typename... Args>
 void add_text(std::string& to, fmt::format_string<Args...> text, Args&&... args) {
   fmt::format_to(std::back_inserter(to), text, std::forward<Args>(args)...);

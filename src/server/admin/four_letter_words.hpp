@@ -10,8 +10,8 @@
 
 namespace zkr::backend {
 
-/// The version that "srvr" and "envi" report. It uses the old date format, because kazoo and go-zookeeper cannot parse
-/// that of Apache 3.8.
+/// The version that "srvr" and "envi" report. The date has the format of older releases, because kazoo and go-zookeeper
+/// cannot parse the date format of Apache 3.8.
 inline constexpr std::string_view server_version = "3.8.0-zkrecipes, built on 02/25/2022 08:49 GMT";
 
 /// The values that four-letter commands report in addition to the processor's state.

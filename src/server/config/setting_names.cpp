@@ -160,8 +160,8 @@ bool is_about_members(std::string_view key, std::string_view value) noexcept {
 
 bool is_unneeded(std::string_view key) noexcept {
   key = without_java_prefix(key);
-  // These keys are harmless here: the caller has already handled their other values with refusal_of() and
-  // is_about_members().
+  // The caller has already passed these two keys to refusal_of() and is_about_members(), which catch the values that ask for
+  // an ensemble. The remaining values can be ignored.
   if (key == "standaloneEnabled" || key == "peerType") return true;
   return has(unneeded, key) || has_family(unneeded_families, key) || has(ensemble_keys, key) || has(tls_keys, key) ||
          has(client_auth_keys, key);

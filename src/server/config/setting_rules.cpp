@@ -140,8 +140,8 @@ std::string read_words(settings& into, text value) {
 }
 
 written write_words(const settings& from) {
-  // With SASL required, the default list is not written. An explicit "*" would also allow the commands that reveal
-  // sessions.
+  // If SASL is required, the default list "*" is not written. When read back, it would count as an explicit "*", which
+  // unlike the default also allows the commands that reveal sessions.
   if (from.server.require_sasl && !from.words_named) return {};
   std::string joined;
   for (const std::string& word : from.server.four_letter_words) joined.append(joined.empty() ? "" : ", ").append(word);
@@ -216,7 +216,7 @@ std::string read_multi_read_ops(settings& into, text value) {
   return bad;
 }
 
-// Apache ZooKeeper has these units since 3.10.0.
+// Parses an interval with an optional unit suffix, as Apache ZooKeeper does since 3.10.0.
 std::string read_purge_interval(settings& into, text value) {
   using namespace std::chrono_literals;
   constexpr std::array<std::pair<text, milliseconds>, 6> units{
@@ -301,7 +301,7 @@ constexpr std::array rules{
                  [](const settings& s) { return unless_empty(s.server.data_log_dir); }},
     setting_rule{"datadir.autocreate", property, [](settings& s, text v) { return flag_to(v, s.make_folders); },
                  [](const settings& s) { return flag(s.make_folders); }},
-    // Session timeouts are 32-bit milliseconds on the wire, and 20 ticks must fit.
+    // The default maxSessionTimeout is 20 ticks, and must fit the protocol's 32-bit count of milliseconds.
     setting_rule{"tickTime", plain,
                  [](settings& s, text v) { return span_to(v, largest_int / 20, s.server.tick_time); },
                  [](const settings& s) { return ms(s.server.tick_time); }},

@@ -207,8 +207,8 @@ server_options configuration::options() const {
   if (settings_.purge_interval == std::chrono::hours(0)) {
     made.snapshots_kept = std::numeric_limits<std::size_t>::max();
   } else {
-    // Purges at startup only if purging was configured explicitly. Without a zoo.cfg it is on by default, but a server that
-    // is started only to inspect a directory must not delete anything.
+    // Purges at startup only if the purge interval was set explicitly. Without a zoo.cfg, purging is on by default, but a
+    // server that is started only to inspect a directory must not delete anything.
     made.purge_at_start = origin("autopurge.purgeInterval") != "default";
   }
   return made;

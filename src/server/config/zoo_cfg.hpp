@@ -15,9 +15,9 @@ namespace zkr::backend {
 /// Collects settings from several sources, and records the origin of each.
 class configuration {
  public:
-  /// Parses the text of an Apache zoo.cfg. Omitted keys get Apache's defaults: a tick is 3 s, and old files are kept.
-  /// One server.N line means a standalone server, even if the file asks for an ensemble of one, and its client port is
-  /// used. The file's values replace earlier settings. If a key appears twice, the last value wins.
+  /// Parses the text of an Apache zoo.cfg. Omitted keys get Apache's defaults: a tick is 3 s, and old files are kept. With a
+  /// single server.N line, the server runs standalone on that line's client port, even if the file asks for an ensemble of
+  /// one. The file's values replace earlier settings. If a key appears twice, the last value wins.
   ///
   /// @param file  The file name for error messages.
   /// @return      The first error, as "FILE:LINE: KEY: WHAT", or "". The settings before the error are applied.

@@ -71,7 +71,6 @@ fault_subject request_subject(std::string_view frame, std::int64_t session) {
   return subject;
 }
 
-/// Describes a handshake for the fault rules.
 fault_subject handshake_subject(std::string_view frame) {
   const std::optional<wire::connect_request> asked = wire::decode_connect_request(frame);
   if (!asked || asked->session_id == 0) return {fault_point::new_session};
@@ -147,8 +146,8 @@ fault_gate::outcome fault_gate::carry_out(const fault_rules::decision& what, con
       drop_reply(start, from, handshake);
       return close(from);
     case fault_action::expire_session:
-      // Expiry also closes the session's connection, which may be `from`. If the frame is a handshake, it is then answered
-      // as for any expired session.
+      // Expiry also closes the session's connection, which may be `from`. If the frame is a handshake, pass() then gives it
+      // the usual reply for an expired session.
       server_.expire(handshake ? handshake_subject(frame).session_id : of->id, at);
       return pass(from, frame, at);
     case fault_action::refuse_session: refuse(from, frame, at); return outcome::closing;

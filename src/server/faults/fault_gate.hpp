@@ -32,7 +32,7 @@ class output_hold {
 /// The effects of injected faults on one connection.
 struct connection_faults {
   bool deaf = false;  ///< Input and output are discarded.
-  /// No frame is processed before this time. The delayed frame is then not matched against the rules again.
+  /// An injected delay holds back the input until this time. The delayed frame then skips the fault rules.
   std::optional<time_point> input_held_until = {};
   /// Set by `receive` to the time at which the listener must check the connection again.
   std::optional<time_point> wake_at = {};

@@ -34,8 +34,8 @@ class fault_rules {
   bool remove(fault_id which);
   void clear() { entries_.clear(); }
 
-  /// Counts the subject for every rule that matches it, and returns the first rule that is due. Call `done` after
-  /// injecting the fault.
+  /// Increments the match count of every rule that matches `what`. Returns the first such rule whose `skip` and `times`
+  /// allow it to fire. Call `done` after injecting the fault.
   [[nodiscard]] std::optional<decision> match(const fault_subject& what);
   void done(fault_id which);
 

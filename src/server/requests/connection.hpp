@@ -13,7 +13,6 @@
 
 namespace zkr::backend {
 
-/// The remote address of a connection.
 struct peer {
   std::string address = "127.0.0.1";  ///< Also the connection's identity in the scheme "ip".
   std::uint16_t port = 0;

@@ -31,12 +31,12 @@ std::optional<create_mode> mode_of(std::int32_t flags) noexcept {
   return std::nullopt;
 }
 
-// Determines the kind of znode to create. Outside a multi, Apache lets the request type decide for containers and TTL
-// znodes: createContainer creates a container whatever its flags are, and create with the container flag creates a
-// persistent znode. Inside a multi, the flags decide.
+// Determines the kind of znode to create, as Apache does. Inside a multi, the flags decide. Outside a multi, the request
+// type decides for containers and TTL znodes. Thus createContainer ignores its flags, and a plain create with the container
+// flag makes a persistent znode.
 errc settle(create_mode& mode, const wire::create_request& request, bool in_multi, ttl_nodes ttl) noexcept {
   const bool wants_ttl = mode.kind == node_kind::ttl;
-  // Apache cannot construct such an operation, so the whole multi fails.
+  // Apache cannot construct a TTL create of any type but createTTL, so the whole multi fails.
   if (wants_ttl && in_multi && request.type != wire::opcode::create_ttl) return errc::marshalling_error;
   if (wants_ttl && ttl == ttl_nodes::disabled) return errc::unimplemented;
   if (wants_ttl && (request.ttl_ms < 1 || request.ttl_ms > largest_ttl_ms)) return errc::bad_arguments;
@@ -96,7 +96,7 @@ std::optional<planner::facts> planner::look(std::string_view path) const {
                &state_.acl_of(*found)};
 }
 
-// As in Apache, an operation of a multi is checked against the usage before the multi.
+// As in Apache, each operation of a multi is checked against the quota usage from before the multi.
 bool planner::fits_quota(std::string_view path, std::int64_t more_bytes, std::int64_t more_nodes) const {
   if (quota_ == quota_limits::ignored) return true;
   const auto over = exceeded_quota(state_.nodes(), path, more_bytes, more_nodes);

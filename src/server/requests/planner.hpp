@@ -32,9 +32,9 @@ using sequence_numbering = std::function<std::int32_t(std::string_view parent, s
 
 /// Checks writes against the state, in the same order as Apache, and turns them into records. It changes nothing.
 ///
-/// Each operation of a multi must see the effects of the earlier ones, so an overlay holds a few facts about the znodes
-/// that the multi touches. (Applying and undoing instead would change the tree before the transaction exists, and would
-/// have to restore every field of every parent.) A single write needs no overlay and allocates nothing for it.
+/// Each operation of a multi must see the effects of the earlier operations. An overlay therefore holds a few facts about
+/// each znode that the multi touches. The alternative, to apply and undo the operations, would change the tree before the
+/// transaction exists, and would have to restore every field of every parent. A single write allocates no overlay.
 class planner {
  public:
   /// Exceeded quotas are logged to `events`.

@@ -218,7 +218,7 @@ std::size_t processor::expect(std::string_view input) const noexcept {
     wire::reader behind_header(split.frame.substr(std::min(path_at, split.frame.size())));
     hashes[count] = state_.nodes().table().expect_slot(behind_header.string());
   }
-  if (count < 2) return looked_at;  // a single request is served immediately, so there is nothing to overlap
+  if (count < 2) return looked_at;  // prefetching does not help a single request
   for (std::size_t i = 0; i < count; ++i) state_.nodes().table().expect_node(hashes[i]);
   return looked_at;
 }
@@ -232,9 +232,9 @@ void processor::handle_connect(connection& who, std::string_view frame, instant 
   if (lags_) who.sees = &behind_->seen();
   if (!asked) return give_up(who, "malformed handshake");
   ++statistics_.handshakes;
-  // Detects a session that this server has lost in a restart without a data directory. Its client is told at once that the
-  // session has expired, because its locks are free again. Any other client that has seen a newer zxid than this server is
-  // disconnected, because it would see time run backwards.
+  // A client that has seen a newer zxid than this server is normally disconnected, because it would see time run backwards.
+  // The exception is a session that this server has lost by restarting without a data directory. That session's locks are
+  // free again, so its client is told at once that the session has expired.
   const bool is_forgotten = options_.forgets_at_restart && asked->session_id != 0 &&
                             asked->last_zxid_seen > state_.last_zxid() && sessions_.find(asked->session_id) == nullptr;
   if (!profile_.keeper && !is_forgotten && asked->last_zxid_seen > who.sees->state.last_zxid()) {

@@ -87,8 +87,10 @@ struct processor_options {
   bool require_sasl = false;    ///< Whether clients must authenticate with SASL before any other request.
   std::size_t max_watches_per_connection = 1'000'000;     ///< A connection that sets more is closed.
   std::size_t max_output_bytes = std::size_t{64} << 20U;  ///< A connection with more pending output is closed.
-  sequence_numbering numbering = {};  ///< If it is empty, a znode gets the count of its parent's creations.
-  /// Whether the server is standalone and has no data directory. A client with a newer zxid then comes from an earlier run.
+  /// If it is empty, a znode's sequence number is the number of children that its parent has had before.
+  sequence_numbering numbering = {};
+  /// Whether the server is standalone and has no data directory. A client that has seen a newer zxid than the server then
+  /// saw it before the server's restart.
   bool forgets_at_restart = false;
   std::size_t max_multi_read_ops = 1000;  ///< A larger `multiRead` is rejected. With 0, there is no limit.
 };
@@ -226,7 +228,6 @@ class processor {
   void reset_connection_statistics() noexcept;
 
  private:
-  /// One request that is being processed.
   struct call {
     connection& from;
     wire::request_header header;

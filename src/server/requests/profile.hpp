@@ -26,14 +26,15 @@ struct profile {
   bool multi_read = true;
   bool queries = true;  ///< getEphemerals, getAllChildrenNumber and whoAmI.
 
-  bool exists_needs_read = false;        ///< ZOOKEEPER-2590.
-  bool events_need_read = true;          ///< CVE-2024-23944.
-  bool events_have_zxid = false;         ///< ZOOKEEPER-4655.
-  bool stat_in_multi = false;            ///< A create2 inside a multi returns a Stat (ZOOKEEPER-4026).
-  bool exact_watch_types = false;        ///< removeWatches distinguishes persistent watches (ZOOKEEPER-4471).
-  bool logs_pathless_multi = false;      ///< A multi with a null path fails as a transaction, as seen with 3.9.6.
-  bool one_mode_per_path = false;        ///< A later watch replaces an earlier one (before ZOOKEEPER-4466).
-  bool rejects_add_watch = false;        ///< The watch manager throws, which the client sees as a marshalling error.
+  bool exists_needs_read = false;    ///< ZOOKEEPER-2590.
+  bool events_need_read = true;      ///< CVE-2024-23944.
+  bool events_have_zxid = false;     ///< ZOOKEEPER-4655.
+  bool stat_in_multi = false;        ///< A create2 inside a multi returns a Stat (ZOOKEEPER-4026).
+  bool exact_watch_types = false;    ///< removeWatches distinguishes persistent watches (ZOOKEEPER-4471).
+  bool logs_pathless_multi = false;  ///< A multi with a null path is logged as a failed transaction, as in 3.9.6.
+  bool one_mode_per_path = false;    ///< A later watch replaces an earlier one (before ZOOKEEPER-4466).
+  /// addWatch fails with a marshalling error, because Apache's watch manager throws.
+  bool rejects_add_watch = false;
   bool add_watch_has_body = true;        ///< The reply to addWatch contains an error code.
   bool missed_events_need_read = false;  ///< setWatches checks the ACL before it reports a missed change.
 

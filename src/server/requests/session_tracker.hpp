@@ -45,8 +45,8 @@ class session_tracker {
   /// Sets the timeout that a reconnecting client has negotiated, and touches the session.
   void set_timeout(session& which, duration timeout, time_point now);
 
-  /// Returns at most `most` sessions that have timed out, earliest bucket first. The rest can still be renewed. Each
-  /// session is reported once, and stays in the tracker until `remove`.
+  /// Returns up to `most` sessions that have timed out, earliest bucket first. A timed-out session that was not returned can
+  /// still be renewed. Each session is returned once, and stays in the tracker until `remove`.
   [[nodiscard]] std::vector<session_id> take_expired(time_point now, std::size_t most = static_cast<std::size_t>(-1));
   /// When to call `take_expired` next.
   [[nodiscard]] std::optional<time_point> next_check() const noexcept;
@@ -65,8 +65,8 @@ class session_tracker {
 
 using session_password = std::array<char, 16>;
 
-/// Derives the password as Apache does, so that passwords stay valid when a data directory moves between the two
-/// servers. Anyone who has read Apache's source can compute it. It only keeps well-behaved clients apart.
+/// Derives the password as Apache does, so that passwords stay valid when a data directory moves between Apache and this
+/// server. The password is no secret, because anyone can compute it from the session ID. It only prevents accidents.
 [[nodiscard]] session_password password_of(session_id id) noexcept;
 [[nodiscard]] inline std::string_view view(const session_password& password) noexcept {
   return {password.data(), password.size()};

@@ -150,7 +150,7 @@ void watches::add_persistent(std::string_view path, connection_id who) {
 
 void watches::add_recursive(std::string_view path, connection_id who) {
   data_.add(path, who, watch_mode::recursive);
-  // Before 3.9, Apache also enters it in the table of child watches, where it replaces a standard watch.
+  // Before 3.9, Apache also puts a recursive watch into the table of child watches, where it replaces a one-shot watch.
   if (one_mode_) children_.add(path, who, watch_mode::recursive);
 }
 

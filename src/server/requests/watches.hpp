@@ -85,10 +85,10 @@ class watches {
   void add_persistent(std::string_view path, connection_id who);
   void add_recursive(std::string_view path, connection_id who);
   [[nodiscard]] bool contains(std::string_view path, connection_id who, kind which) const noexcept;
-  /// Like checkWatches in Apache 3.8: whether any connection watches the path in that table.
+  /// Whether any connection watches the path in the table that `which` selects. checkWatches does this in Apache 3.8.
   [[nodiscard]] bool contains_any(std::string_view path, kind which) const noexcept;
   bool remove(std::string_view path, connection_id who, kind which);
-  /// Like removeWatches in Apache 3.8: removes the connection's watches of every mode from that table.
+  /// Removes the connection's watches of every mode from the table that `which` selects, like removeWatches in Apache 3.8.
   bool remove_all(std::string_view path, connection_id who, kind which);
   void remove_connection(connection_id who);
 

@@ -134,8 +134,8 @@ bool is_unreadable(const operation_record& record) {
   return error != nullptr && error->code == errc::marshalling_error;
 }
 
-// The form of a create's result depends on the kind of znode, not on the request type. A container or a TTL znode gets
-// a create2 result. A create2 of a plain znode gets a create result (before ZOOKEEPER-4026).
+// Writes the result of one operation of a multi. The form of a create's result depends on the kind of znode. A container or
+// a TTL znode gets a create2 result, with a Stat. Before ZOOKEEPER-4026, a plain znode gets none, even for a create2.
 struct multi_result_writer {
   wire::writer& to;
   const wire::multi_operation& asked;

@@ -17,8 +17,8 @@ inline constexpr acl_id open_acl_id = -1;
 /// world:anyone:1, the ACL of /zookeeper/config. It is always in the table.
 inline constexpr acl_id read_only_acl_id = 1;
 
-/// A placeholder for an ACL that a snapshot refers to but does not contain. It grants nothing. Apache writes the ACLs
-/// before the znodes while it keeps serving clients, so an ACL that was added in between is only in the log.
+/// A placeholder that grants nothing, for an ACL that a snapshot refers to but does not contain. Apache writes a snapshot's
+/// ACLs first and its znodes later, while clients keep writing. An ACL that is added in between is only in the log.
 [[nodiscard]] const acl_list& missing_acl();
 
 /// The ACLs of all znodes. Each is stored once, and znodes hold its ID. Reference counts remove unused ACLs.

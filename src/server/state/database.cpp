@@ -137,8 +137,8 @@ class database::applier {
     if (into_.removal_sets_pzxid_) parent->pzxid = std::max(parent->pzxid, header_.zxid);
     node* found = into_.nodes_.find(path);
     if (found == nullptr || is_builtin(found->path)) return errc::no_node;
-    // Deletes any children first. Children exist only during a replay, if Apache's fuzzy snapshot holds a later znode with
-    // this path. Later transactions in the log create that znode and its children again.
+    // Deletes any children first. The znode can have children only during a replay: Apache's fuzzy snapshot may already hold
+    // a later znode with the same path. Later transactions in the log then recreate that znode and its children.
     while (found->first_child != nullptr) {
       const node* leaf = found;
       while (leaf->first_child != nullptr) leaf = leaf->first_child;

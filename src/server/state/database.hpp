@@ -11,8 +11,8 @@
 
 namespace zkr::backend {
 
-/// Is notified right after every change. The ACLs are those of the znode (before a deletion) and of its parent at that
-/// moment, so that the sink can decide which clients get an event.
+/// Receives each change of a znode right after it is applied. The ACLs of the znode and of its parent are passed too, so
+/// that the sink can decide which clients get an event. For a deletion, `acl` is the znode's last ACL.
 class change_sink {
  public:
   virtual ~change_sink() = default;
@@ -48,8 +48,8 @@ class database {
   /// Maps session IDs to timeouts in ms.
   [[nodiscard]] const std::unordered_map<std::int64_t, std::int32_t>& sessions() const noexcept { return sessions_; }
 
-  /// Applies a transaction. It may conflict with the state when a log is replayed over a fuzzy snapshot. It then has
-  /// the same effect as in Apache, and the zxid still advances. `parts` gets one entry for each operation of a multi.
+  /// Applies a transaction. During a replay over a fuzzy snapshot, the transaction may conflict with the state. The effect
+  /// is then the same as in Apache, and the zxid still advances. `parts` gets one entry per operation of a multi.
   applied apply(const transaction& what, change_sink& changes, std::vector<applied>* parts = nullptr);
   /// Sets the number of a znode's next sequential child, for fault injection and without a transaction. Returns false
   /// if the znode does not exist.

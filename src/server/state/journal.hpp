@@ -11,10 +11,11 @@ namespace zkr::backend {
 /// Statistics since the journal was opened.
 struct journal_figures {
   timing syncs;
-  std::uint64_t slow_syncs = 0;      ///< Syncs that exceeded the slow-fsync threshold.
-  timing snapshots;                  ///< Snapshots written since the start.
-  std::int64_t snapshot_zxid = 0;    ///< The zxid of the newest snapshot.
-  std::uint64_t piled_up_bytes = 0;  ///< The size of the files at the last warning that they pile up, or 0.
+  std::uint64_t slow_syncs = 0;    ///< Syncs that exceeded the slow-fsync threshold.
+  timing snapshots;                ///< Snapshots written since the start.
+  std::int64_t snapshot_zxid = 0;  ///< The zxid of the newest snapshot.
+  /// The total size of the snapshots and logs if the server has warned that they pile up, and otherwise 0.
+  std::uint64_t piled_up_bytes = 0;
 };
 
 /// Stores transactions durably. No client may see the effect of a transaction before `durable` has reached its zxid.
@@ -22,7 +23,7 @@ class journal {
  public:
   virtual ~journal() = default;
 
-  /// Appends the next transaction. Its views need to be valid only during the call.
+  /// Appends the next transaction. The string views in `what` need to be valid only during the call.
   virtual void append(const transaction& what) = 0;
   /// Lets the journal start writing the appended transactions.
   virtual void submit() = 0;

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <limits>
 
-// The raw ephemeralOwner of a znode encodes its kind (Apache's EphemeralType). Clients see only session IDs in it.
+// The stored ephemeralOwner of a znode encodes its kind (Apache's EphemeralType). Clients see only a session ID or 0.
 namespace zkr::backend {
 
 enum class node_kind : std::uint8_t { persistent, ephemeral, container, ttl };

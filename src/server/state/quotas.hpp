@@ -7,9 +7,9 @@
 
 #include "server/state/tree.hpp"
 
-// Quotas in Apache's layout. A znode's limits and usage are the data of /zookeeper/quota<path>/zookeeper_limits and
-// .../zookeeper_stats. The limits of the path itself or of its nearest limited ancestor apply, but never those of the
-// root. There is no state outside these znodes.
+// Quotas, stored as in Apache. The limits for PATH are the data of /zookeeper/quota/PATH/zookeeper_limits, and the usage is
+// the data of its sibling zookeeper_stats. No other state exists. A path without limits uses those of its nearest ancestor
+// that has some. Limits on the root never apply.
 namespace zkr::backend {
 
 /// The parsed form of "count=5,bytes=40". Limits can have more keys. -1 means unset.
@@ -39,7 +39,7 @@ struct quota_excess {
 
 /// Updates the usage znode in place, without changing its version or triggering watches.
 void count_usage(tree& nodes, std::string_view path, std::int64_t more_bytes, std::int64_t more_nodes);
-/// Counts a new znode. If it is itself a usage znode, its subtree is counted from scratch.
+/// Adds a new znode to the quota usage. If the znode is a zookeeper_stats znode, the usage that it stores is recounted.
 void count_created(tree& nodes, node& made);
 /// Recounts all usage, because a snapshot's usage values may be from a different moment than its znodes.
 void recount_usage(tree& nodes);

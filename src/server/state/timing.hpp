@@ -10,7 +10,6 @@
 
 namespace zkr::backend {
 
-/// Summary statistics of measured durations.
 struct timing {
   std::uint64_t count = 0;
   duration sum{};
@@ -60,7 +59,7 @@ struct unanswered {
   std::uint32_t count = 0;
   time_point first;
   time_point last;
-  duration sum{};  ///< The sum of each request's arrival time after `first`.
+  duration sum{};  ///< The sum of (arrival time - `first`) over all requests.
 
   void add(time_point received, std::uint32_t times) {
     if (count == 0) first = received;

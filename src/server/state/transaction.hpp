@@ -22,10 +22,10 @@ struct transaction_header {
   std::int64_t time_ms = 0;
 };
 
-// Views point into the request's frame (or into the log).
+// The string views in the following records point into the request's frame, or into the log.
 
 struct create_record {
-  wire::opcode type = wire::opcode::create;  ///< 1, 15, 19 or 21.
+  wire::opcode type = wire::opcode::create;  ///< create, create2, createContainer or createTTL.
   std::string path;                          ///< Includes the sequence number.
   wire::buffer data;
   acl_list acl;

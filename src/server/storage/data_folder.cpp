@@ -51,7 +51,8 @@ result<data_folder> data_folder::open(file_system& files, const std::string& dat
   for (const std::string& one : {folder.snapshots_, folder.logs_}) {
     if (auto failed = files.make_directory(one); !failed) return std::move(failed).error();
   }
-  return at(files, data_dir, log_dir);  // only directories that exist can be compared
+  // Repeats at(), which can detect that both paths name one directory only once the directories exist.
+  return at(files, data_dir, log_dir);
 }
 
 result<data_folder> data_folder::open_existing(file_system& files, const std::string& data_dir,

@@ -52,8 +52,8 @@ class data_folder {
 
   /// Locks out other bundled servers. Apache ZooKeeper takes no lock.
   result<std::vector<std::unique_ptr<folder_lock>>> lock() const;
-  /// Returns an unused name in the same directory for a file that is set aside. The prefix says why, and keeps the file
-  /// from being taken for a log or a snapshot.
+  /// Returns an unused name for renaming the file at `path` within its directory. `prefix` states why the file is set aside,
+  /// and keeps it from being taken for a log or a snapshot.
   result<std::string> name_aside(const std::string& path, std::string_view prefix = "zkrecipes-torn.") const;
   /// Deletes the temporary files of a server that died while it was creating a snapshot or a log.
   result<void> remove_leftovers() const;

@@ -44,7 +44,7 @@ class folder_lock {
  public:
   virtual ~folder_lock() = default;
 
-  /// Whether the locked file still has its path. If not, another server may be able to lock the directory at that path.
+  /// Whether the lock file is still at its original path. If not, another server may be able to lock the directory there.
   [[nodiscard]] virtual bool is_in_place() const { return true; }
 
  protected:
@@ -72,7 +72,7 @@ class file_system {
   virtual result<std::vector<std::string>> list(const std::string& directory) = 0;
   /// Returns the size of the file that has this name now, 0 if there is none, or nothing if that cannot be determined.
   virtual std::optional<std::uint64_t> current_size(const std::string& /*path*/) { return std::nullopt; }
-  /// Whether the disk or a quota has no space for a new file of this size. `path` must be unused, and is left unused.
+  /// Whether the disk or a quota has no space for a file of this size. `path` is an unused name for a temporary test file.
   virtual bool lacks_space(const std::string& /*path*/, std::uint64_t /*bytes*/) { return false; }
   /// Locks the directory through the file at `path`, which is created if necessary. It does not wait, but fails with
   /// io_error if the lock is taken.

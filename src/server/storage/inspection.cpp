@@ -93,7 +93,7 @@ result<std::vector<file_report>> visit_log(const data_folder& folder, visitor vi
       held.clear();
     }
   }
-  // Finds the log that counts as the last. A starting server sets aside any logs at the end whose header is incomplete.
+  // Finds the last log with a complete header. A starting server sets the later logs aside, and treats this log as the last.
   auto last = logs.size();
   while (last > 1 && logs[last - 1].bytes < log_header_bytes) --last;
   for (std::size_t i = 0; i < logs.size(); ++i) {

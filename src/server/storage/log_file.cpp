@@ -80,8 +80,9 @@ result<std::optional<std::string_view>> log_reader::next() {
   return std::optional(payload);
 }
 
-// If the tail is not clean, the unreadable entry is read again, because a running server may have been writing it. A server
-// writes from front to back, so once a later entry exists, the second read finds this entry complete.
+// Classifies the bytes after the last readable entry. If they are not all zeros, the unreadable entry is read again, because
+// a running server may have been writing it. A server writes in order, so if a later entry exists, the second read finds
+// this entry complete.
 result<log_tail> log_reader::tail() {
   for (bool is_repeated = false;; is_repeated = true) {
     auto found = examine_tail(from_, offset_);

@@ -14,8 +14,8 @@ namespace zkr::backend {
 
 inline constexpr std::size_t log_header_bytes = 16;
 [[nodiscard]] std::string_view log_header() noexcept;
-/// `finish_entry` completes the entry at offset `start` of `to`. The caller has appended `entry_head_bytes` of space
-/// and then the payload.
+/// To write an entry, append `entry_head_bytes` of space and then the payload to a string. Then call `finish_entry` with the
+/// offset at which the entry starts.
 inline constexpr std::size_t entry_head_bytes = 12;
 inline constexpr char entry_end_byte = 'B';
 void finish_entry(std::string& to, std::size_t start);

@@ -127,10 +127,10 @@ class remainder {
     return false;
   }
 
-  /// Whether the payload could have the checksum `wanted` if the zeros at the ends of its sectors were bytes that a crash
-  /// left unwritten. Zeros alone prove nothing, because most intact payloads have a few there. The function therefore
-  /// subtracts the actual Adler-32 checksum from `wanted`. The low halves give the sum of the missing bytes, and the high
-  /// halves show their position. Both must fit the zeros.
+  /// Whether a crash can explain that the payload does not have the checksum `wanted`. A crash leaves unwritten bytes as
+  /// zeros at the ends of sectors, but most intact payloads have a few zeros there too. The function therefore subtracts the
+  /// actual Adler-32 checksum from `wanted`. The difference of the low halves is the sum of the missing bytes, and that of
+  /// the high halves shows their position. The sum and the position must both be possible for the zeros that were found.
   [[nodiscard]] bool is_explained_by_holes(std::string_view payload, std::uint32_t wanted) const {
     std::uint64_t zeros = 0;
     std::size_t first = payload.size();
@@ -150,8 +150,8 @@ class remainder {
     const std::uint64_t plain = ((wanted & 0xFFFFU) + adler_modulus - (found & 0xFFFFU)) % adler_modulus;
     const std::uint64_t weighted = ((wanted >> 16U) + adler_modulus - (found >> 16U)) % adler_modulus;
     if (plain == 0 || plain > most) return false;
-    // Adler-32's high half counts a byte once for itself and once for each later byte. The positions `first` and `last` of
-    // the zeros therefore give bounds for `weighted`.
+    // Adler-32's high half weights each byte by its distance from the end of the payload. The missing bytes lie between
+    // `first` and `last`, which gives a lower and an upper bound for `weighted`.
     const std::uint64_t least = plain * (payload.size() - last) % adler_modulus;
     return (weighted + adler_modulus - least) % adler_modulus <= plain * (last - first);
   }
@@ -184,8 +184,8 @@ result<log_tail> examine_tail(file& of, std::uint64_t offset) {
   if (!end) return end.error();
   const auto used = static_cast<std::size_t>(*end - offset);
   if (used == 0) return log_tail{log_tail::kind::clean, "", offset};
-  // Searches for a later entry, first in 4 MiB only, which usually finds one if there is any. Otherwise it reads all the
-  // rest, because the unreadable entry can have any size.
+  // Searches for a complete entry after the unreadable one. The first 4 MiB usually contain such an entry if there is any.
+  // If they do not, the whole rest is searched, because the unreadable entry can have any size.
   constexpr std::size_t first_piece = std::size_t{4} << 20U;
   for (std::size_t look = std::min(first_piece, used);; look = used) {
     const auto bytes = of.read(offset, look);

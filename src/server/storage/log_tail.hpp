@@ -22,9 +22,9 @@ struct log_tail {
 
 /// Classifies the bytes of the file from `offset`, where the readable entries end.
 ///
-/// A crash leaves the file too short, or leaves sectors with their first part written and zeros after it. That is
-/// because both servers write from front to back, and Apache writes into space that it has filled with zeros. A crash
-/// changes no other bytes, so anything else is damage. So is an unreadable entry that is followed by a complete one.
+/// Apache and this server write a log from front to back, and Apache writes into space that it has filled with zeros. A
+/// crash can therefore only leave the file too short, or leave sectors that end in zeros. Anything else counts as damage,
+/// including an unreadable entry that is followed by a complete entry.
 result<log_tail> examine_tail(file& of, std::uint64_t offset);
 
 }  // namespace zkr::backend

@@ -16,9 +16,9 @@ result<void> log_writer::append(std::string_view entries, std::int64_t first) {
     file_ = *std::move(made);
     size_ = log_header_bytes;
   }
-  // Checks the size of the file at `path_` before and after the write. The first check detects a truncation, which the
-  // write would hide by extending the file again. The second detects that a copy has replaced the file, because the copy
-  // does not grow.
+  // Checks the size of the file at `path_` before and after the write, to detect changes by another program. The first check
+  // detects a truncation, which the write would hide by extending the file again. The second check detects that the file was
+  // replaced by a copy, because the write goes to the original and the copy does not grow.
   if (auto failed = check_size(); !failed) return failed;
   if (auto failed = file_->write(size_, entries); !failed) return failed;
   size_ += entries.size();

@@ -25,7 +25,6 @@ class log_writer {
   [[nodiscard]] bool is_open() const noexcept { return file_ != nullptr; }
   /// Whether `append` has failed because another program has changed the file.
   [[nodiscard]] bool was_changed() const noexcept { return was_changed_; }
-  /// The duration of the last sync.
   [[nodiscard]] duration last_sync() const noexcept { return last_sync_; }
   /// The file of the last entries, and its size.
   [[nodiscard]] const std::string& path() const noexcept { return path_; }

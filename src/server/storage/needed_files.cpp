@@ -34,7 +34,7 @@ void needed_files::add_snapshot(const std::string& path, std::int64_t zxid) {
 result<void> needed_files::check() const {
   std::unique_lock lock(mutex_);
   const auto all = by_path_;
-  lock.unlock();  // A slow disk for snapshots must not delay the log.
+  lock.unlock();  // The log writer needs the mutex, and must not wait for a slow snapshot disk.
   for (const auto& [path, known] : all) {
     if (files_.current_size(path).value_or(known.size) < known.size) return changed_file(path);
   }

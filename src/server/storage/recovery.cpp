@@ -130,8 +130,8 @@ class loader {
                     report_.snapshot_zxid, *recorded_));
   }
 
-  // Replays the logs that begin after the snapshot, and the log before them, which may hold the
-  // first later transaction.
+  // Replays the logs that begin after the snapshot. The log before those is replayed too, because it may end after the
+  // snapshot.
   result<void> replay(std::vector<data_file> logs) {
     const auto behind = std::find_if(logs.begin(), logs.end(),
                                      [this](const data_file& one) { return one.zxid > report_.snapshot_zxid; });
@@ -144,7 +144,7 @@ class loader {
     return {};
   }
 
-  // Whether an exact load has reached its target. Later entries are irrelevant, even if they are damaged.
+  // Whether a load with `options_.exactly` has reached the zxid `up_to`. Later entries are ignored, even if damaged.
   bool is_there() const noexcept { return options_.exactly && into_.last_zxid() == options_.up_to; }
   bool may_be_written() const { return options_.may_be_written && options_.may_be_written(); }
   bool repairs() const noexcept { return options_.at_ends == load_options::ends::repair; }
@@ -173,8 +173,8 @@ class loader {
     reached_by_others_ = std::max(reached_by_others_, zxid);
     report_.logged_until = zxid;
     if (recorded_ && *recorded_ < zxid && zxid < report_.snapshot_zxid) {
-      // The snapshot seems to lack this transaction, although its name includes it. But a recorded zxid of 0 proves that
-      // only if the transaction changes znodes, because Apache may record 0 until a client changes a znode.
+      // The snapshot's name claims that it includes this transaction, but the zxid recorded inside the snapshot is earlier.
+      // Apache may record 0 until a client changes a znode, so a recorded 0 counts only if this transaction changes znodes.
       lacks_logged_ = lacks_logged_ || *recorded_ != 0 || changes_znodes(decoded->what.record);
     }
     if (zxid <= report_.snapshot_zxid) return {};
@@ -206,8 +206,8 @@ class loader {
     if (tail->is == log_tail::kind::damaged) {
       return damage(log.path, entries.offset(), tail->problem + (last ? recovery_advice() : ""));
     }
-    // Apache leaves a torn entry at the end of a log and starts a new log. Nothing is lost if that log continues
-    // without a gap.
+    // After a crash, Apache leaves an incomplete entry at the end of a log and starts a new log. Nothing is lost if the new
+    // log continues without a gap in the zxids.
     if (!last || may_be_written()) return {};
     if (!tolerates_torn_tail(last)) return damage(log.path, entries.offset(), tail->problem);
     const auto aside = from_.name_aside(fmt::format("{}.from-byte-{}", log.path, entries.offset()));
@@ -235,8 +235,8 @@ class loader {
         into_.last_zxid());
   }
 
-  // Moves the torn end to another file. The copy is on disk before the log is truncated. The zeros after `end`
-  // are not copied.
+  // Moves the incomplete last entry of a log to the file `to`. The copy is on disk before the log is truncated. The zeros
+  // after `end` are not copied.
   result<void> move_tail_aside(file& log, std::uint64_t offset, std::uint64_t end, const std::string& to) {
     const auto copy = from_.make(from_.logs(), to, [&](file& fresh) -> result<void> {
       constexpr std::uint64_t most = std::uint64_t{1} << 20U;
@@ -313,9 +313,9 @@ bool may_lack_logs(const data_folder& in) {
   // that a server has used the directory. So does snapshot.0, which a new server writes.
   if (snapshots->front().zxid == 0 || count_files(in.snapshots()) > 1) return true;
   if (in.logs() != in.snapshots() && count_files(in.logs()) > 0) return true;
-  // A standalone Apache server may have used the directory without adding a file: at startup, it rewrites the snapshot
-  // under the same name, without recording a zxid in it. A missing zxid therefore counts as a sign of use, although a
-  // snapshot that was downloaded from a server with no writes since its start has none either.
+  // A standalone Apache server can use the directory without adding a file. At startup, it rewrites the snapshot under the
+  // same name, and records no zxid inside. A snapshot without a recorded zxid therefore counts as a sign of use. This also
+  // matches a snapshot that was downloaded from a server with no writes since its start.
   database state;
   const auto age = load_snapshot_file(in, snapshots->front(), state);
   return age && age->recorded.value_or(0) == 0;

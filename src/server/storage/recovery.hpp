@@ -25,8 +25,8 @@ struct recovered {
   bool lacked_acls = false;
   /// The tree digest that the log records for the last transaction, if it records one.
   std::optional<std::uint64_t> digest;
-  bool contradicts_digest = false;  ///< The loaded tree has another digest.
-  /// Set if the snapshot holds some effects of the transactions up to this zxid, and the logs end before this zxid.
+  bool contradicts_digest = false;  ///< The digest of the loaded tree differs from `digest`.
+  /// Set if the logs end too early to complete a fuzzy snapshot. The value is the zxid that the logs must reach.
   std::optional<std::int64_t> incomplete_until;
   std::vector<std::string> notes;  ///< Notes for the operator, such as skipped snapshots and truncated entries.
 
@@ -38,8 +38,8 @@ struct recovered {
   [[nodiscard]] bool logs_end_early() const noexcept;
 };
 
-/// Tells whether a server may be writing to a folder. It may be slow, so it is called only for a file that is unfinished.
-/// An empty function means that no server is.
+/// Tells whether a server may be writing to a data directory. The probe may be slow, so it is called only for an unfinished
+/// file. An empty function means that no server is writing.
 using writer_probe = std::function<bool()>;
 
 struct load_options {
@@ -64,20 +64,19 @@ struct load_options {
 /// `ends::repair` it is moved to a separate file, so that Apache can read the directory too.
 ///
 /// Any other problem is an io_error that names the file and the offset, and no file is changed. Such problems are other
-/// damage to an entry, missing transactions, logs without a snapshot, and a snapshot whose name hides later files.
+/// damage to an entry, missing transactions, logs without a snapshot, and a snapshot whose name has too high a zxid.
 result<recovered> load(const data_folder& from, database& into, load_options options = {});
 
-/// Fails if a server must not serve the state that `load` has found, because it lacks acknowledged writes or does not
-/// match the logs. The error tells the operator how to accept that state.
+/// Fails if the state that `load` has found lacks acknowledged writes or does not match the logs. A server must not serve
+/// such a state. The error tells the operator how to accept it anyway.
 result<void> check_servable(const data_folder& in, const recovered& loaded, const database& state);
 
 /// Reads a snapshot into an empty database. The result, the errors and `ends_early` are those of `read_snapshot`.
 result<snapshot_age> load_snapshot_file(const data_folder& from, const data_file& which, database& into,
                                         bool* ends_early = nullptr);
 
-/// Whether the directory has no transaction log although a server has used it, or may have used it. Either that server has
-/// had no writes, or its logs are in another directory. The lock file counts as a sign of use, so a server must call this
-/// function before it takes the lock.
+/// Whether the directory has no transaction log although it shows signs of use by a server. Either that server had no
+/// writes, or its logs are in another directory. The lock file is such a sign, so call this function before taking the lock.
 [[nodiscard]] bool may_lack_logs(const data_folder& in);
 
 /// Returns the path of a znode whose ACL was in none of the loaded files, or "" if there is none.

@@ -16,7 +16,8 @@ constexpr std::int32_t format_version = 2;
 constexpr std::string_view gzip_suffix = ".gz";
 constexpr std::string_view snappy_suffix = ".snappy";
 constexpr std::size_t piece_bytes = std::size_t{1} << 20U;
-// A seal is the checksum that ends a section of a snapshot. It is followed by the string "/", as is the list of znodes.
+// Each section of a snapshot ends with a checksum (the "seal") and then this encoded string "/". The same string also ends
+// the list of znodes.
 constexpr std::string_view seal_end("\0\0\0\1/", 5);
 
 bool ends_with(std::string_view text, std::string_view end) noexcept {
@@ -205,8 +206,8 @@ result<snapshot_age> read_snapshot(file& from, const std::string& path, std::int
   snapshot_source bytes(from, ends_with(path, gzip_suffix) ? packing::gzip : packing::none);
   read_state(bytes, into);
   read_seal(bytes);
-  // Snapshots of older releases end here. 3.9 adds a section with the zxid, which the file name already gives. If
-  // digests are disabled, only that section follows.
+  // Snapshots of older releases end here. Newer releases add a section with the digest, unless digests are disabled. Apache
+  // 3.9 then adds a section with only the zxid, which the file name already gives.
   constexpr std::size_t sealed_zxid_bytes = 8 + 8 + seal_end.size();
   std::optional<std::int64_t> recorded;
   if (bytes.ok() && bytes.more()) {

@@ -6,7 +6,7 @@
 #include "server/state/database.hpp"
 #include "zkrecipes/result.hpp"
 
-// Returns a snapshot in the format of `snapshot.hpp`, as a string instead of a file.
+// Snapshots in the format of `snapshot.hpp`, held in a string instead of a file.
 namespace zkr::backend {
 
 [[nodiscard]] std::string snapshot_text(const database& state);

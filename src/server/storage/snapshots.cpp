@@ -9,9 +9,9 @@
 namespace zkr::backend {
 namespace {
 
-// The prefixes of a snapshot that a server has saved because its data files were changed while it ran. With an "undecided"
-// file, the next server refuses to start until the operator chooses the data to keep. Release 0.2 writes a "saved" file
-// instead, which only causes a warning.
+// A server saves an extra snapshot if another program has changed its data files while it ran. The file's name starts with
+// `undecided_prefix`, and the next server refuses to start until the operator chooses the data to keep. Release 0.2 uses
+// `saved_prefix` instead, which only causes a warning.
 constexpr std::string_view undecided_prefix = "zkrecipes-undecided.";
 constexpr std::string_view saved_prefix = "zkrecipes-saved.";
 

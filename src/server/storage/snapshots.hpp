@@ -16,9 +16,8 @@ result<void> save_snapshot(const data_folder& to, const database& state);
 /// Writes a snapshot of this state under an unused name that no server loads, and returns its path.
 result<std::string> save_snapshot_aside(const data_folder& to, const database& state);
 
-/// Fails if the directory has a snapshot that `save_snapshot_aside` wrote. The error lists the commands with which the
-/// operator keeps either that snapshot or the regular files. Otherwise, the result has a warning for each such snapshot of
-/// release 0.2.
+/// Fails if the directory has a snapshot from `save_snapshot_aside`. The error tells the operator how to keep either that
+/// snapshot or the regular files. On success, returns a warning for each snapshot that release 0.2 has set aside.
 result<std::vector<std::string>> check_snapshots_aside(const data_folder& in);
 
 /// Creates a snapshot at `zxid` from the previous snapshot and the logs since then, which must be complete. It loads
@@ -28,9 +27,9 @@ result<void> snapshot_from_files(const data_folder& in, std::int64_t zxid, bool*
 
 /// Deletes all but the newest `keep` snapshots, and the logs that none of the kept snapshots needs. A file whose name
 /// no server writes, such as snapshot.1f.bak, stays and does not count.
-/// @param keep  Must be positive. Incomplete snapshots do not count.
-/// @param last  The zxid of the snapshot that was just written or loaded. Files with a later name, such as a dated
-///              copy, do not count either.
+/// @param keep  Must be positive. Incomplete snapshots do not count towards it.
+/// @param last  The zxid of the snapshot that was just written or loaded. A snapshot whose name has a higher zxid,
+///              such as a dated copy, does not count towards `keep`.
 result<void> remove_old_files(const data_folder& in, std::size_t keep, std::int64_t last);
 
 /// Removes the oldest files until there is space for a snapshot of `state` and for a request. Returns their number.

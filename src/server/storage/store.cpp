@@ -13,13 +13,13 @@
 namespace zkr::backend {
 namespace {
 
-// The pause after a snapshot, as a multiple of its duration. Under the heaviest load, snapshots then use a fifth of a
-// CPU, and a restart replays at most five times as much as is written during one snapshot.
+// The pause after a snapshot, as a multiple of the snapshot's duration. Under the heaviest load, snapshots then use a fifth
+// of a CPU. A restart replays at most five times as many transactions as are written during one snapshot.
 constexpr int rest_after_snapshot = 4;
 constexpr auto check_interval = std::chrono::seconds(1);
 
-// A store that never purges warns when its files reach either of these limits. The lease renewals of one lock holder write
-// this many bytes in ten days.
+// A store that never deletes old files warns when its files reach either limit. For comparison, the lease renewals of one
+// lock holder write 50 MB in ten days.
 constexpr disk_usage smallest_pile{.snapshots = 5, .bytes = 50'000'000};
 constexpr auto pile_warning_interval = std::chrono::hours(1);
 
@@ -247,8 +247,8 @@ void store::write_log() {
       log_wanted_.wait(seen, std::memory_order_acquire);
       continue;
     }
-    // The log writer notices if its open file is replaced. While no file is open, only the lock file can show that the
-    // directory was replaced.
+    // `log_` notices if its open file is replaced. If `log_` has no open file, check the lock file instead, to find out
+    // whether the log directory was replaced.
     const bool starts_log = !log_.is_open();
     if (starts_log && !locks_.back()->is_in_place()) return fail(replaced_lock(folder_.logs()), true);
     if (auto failed = log_.append(now.entries, now.first); !failed) {

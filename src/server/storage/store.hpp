@@ -26,7 +26,7 @@ struct store_options {
   std::size_t snapshots_kept = 3;      ///< Must be positive. With the largest value, the store never purges.
   duration slow_sync = std::chrono::seconds(1);  ///< A sync that takes longer is reported to the operator.
   std::uint64_t snap_log_bytes = 0;              ///< Also take a snapshot after this many bytes of log, unless it is 0.
-  bool purge_at_start = false;                   ///< Whether `open` deletes old files, as a snapshot does.
+  bool purge_at_start = false;                   ///< Whether old files are also deleted in `open`.
 };
 
 /// An event to report to the operator.
@@ -54,7 +54,7 @@ class store final : public journal {
 
   [[nodiscard]] const recovered& report() const noexcept { return report_; }
   [[nodiscard]] const data_folder& folder() const noexcept { return folder_; }
-  /// Whether `open` found snapshots of a server that has run, but no log. That server's logs may be in another directory.
+  /// Whether `open` found snapshots of an earlier run, but no log. The logs of that run may be in another directory.
   [[nodiscard]] bool may_lack_logs() const noexcept { return may_lack_logs_; }
 
   /// Starts the threads, which run the callbacks. `durable` is called whenever more transactions are on disk. `failed`
@@ -63,7 +63,7 @@ class store final : public journal {
              std::function<void(store_event)> happened = {});
   /// Writes the submitted transactions, waits for a snapshot in progress, and joins the threads.
   void stop() noexcept;
-  /// After `stop`: returns why the files may lack acknowledged transactions, so that the caller can save them from memory.
+  /// After `stop`: returns an error if the files may lack acknowledged transactions. The caller can then call `rescue`.
   [[nodiscard]] std::optional<error> why_incomplete() const;
   /// After `stop`: saves `state` as an extra snapshot, and returns its path. No server starts in the directory until the
   /// operator has chosen between that snapshot and the regular files. The call fails if the data directory itself is gone,
@@ -98,7 +98,7 @@ class store final : public journal {
   };
 
   store(std::unique_ptr<file_system> files, store_options options, data_folder folder);
-  /// Loads the files, repairs a torn end, and purges if the options ask for that.
+  /// Loads the files, repairs a truncated last log entry, and deletes old files if `purge_at_start` is set.
   result<recovered> recover(database& into) const;
   /// Deletes files that `loaded` makes obsolete. Returns a note for the operator, or "".
   [[nodiscard]] std::string purge_before(const recovered& loaded, const database& state) const;

@@ -80,10 +80,9 @@ void sim_ensemble::find_master(sim_member& observer) {
   observer.later(world_.clock.now() + between_attempts, [this, &observer] { find_master(observer); });
 }
 
-// Makes one election attempt. The server follows a reachable leader whose history is not older than its own. Otherwise the
-// server becomes the leader if it has the best history in a quorum of looking servers. Until a follower acknowledges the new
-// leader, the voters may still follow another leader and receive its commits. The new leader then lacks those commits, so it
-// can still be replaced.
+// Makes one election attempt for the server `who`. That server follows a reachable leader whose history is not older than
+// its own. Otherwise it becomes the leader if it has the best history in a quorum of LOOKING servers. A new leader can still
+// be replaced until a follower acknowledges it, because its voters may meanwhile receive commits from another leader.
 void sim_ensemble::try_once(sim_member& who) {
   if (has_master(who.id())) return find_master(who);
   const auto history = [](const sim_member& of) { return std::pair(of.epoch(), of.last_zxid()); };

@@ -24,7 +24,7 @@ class sim_ensemble final : public sim_quorum {
   /// The server that has applied the most transactions.
   [[nodiscard]] const sim_member& most_up_to_date() const;
 
-  /// Requests wait in the leader's queue for this long from now on, while handshakes overtake them.
+  /// Makes all requests wait in the leader's queue for the next `span`. Handshakes do not wait, and so overtake the requests.
   void occupy_leader(duration span);
 
   [[nodiscard]] std::size_t take_snapshot();

@@ -57,16 +57,15 @@ void held_write::hold(std::size_t server) {
   followed_ = ensemble_.member(server).followed();
   ensemble_.wires().stall(stalled_, followed_);
   if (!options_.steered) return;
-  // The leader applies the held write only if the stalled server owns the session, and a handshake makes a server the owner.
-  // The client's next handshake therefore goes to the stalled server, and the one after that to a healthy server. If the
-  // stalled server is an observer, the client goes to the follower that it follows, because the leader counts both as one
-  // owner.
+  // The leader applies the held write only if the stalled server owns the session. A handshake makes a server the owner, so
+  // the client is routed first to the stalled server, and then to a healthy server. If the stalled server is an observer
+  // that syncs from a follower, the client is routed to that follower. The leader counts those two servers as one owner.
   process_.host().detours =
       ensemble_.has_master(server) ? std::vector{followed_} : std::vector{server, healthy_server()};
 }
 
-// Returns the server at which the client continues. A follower is better than the leader: it can hold back another write,
-// and it answers reads even while the stalled server owns the session.
+// Returns the server at which the client continues, preferably a follower. Unlike the leader, a follower can hold back
+// another write, and answers reads even while the stalled server owns the session.
 std::size_t held_write::healthy_server() const {
   for (std::size_t i = 0; i < ensemble_.size(); ++i) {
     if (i != followed_ && ensemble_.votes(i) && ensemble_.member(i).serves() && ensemble_.wires().joined(i, followed_))

@@ -9,7 +9,7 @@
 
 namespace zkr::testing {
 
-/// The simulation of the process must have several servers.
+/// Returns the ensemble of the process's simulation, which must have several servers.
 [[nodiscard]] sim_ensemble& ensemble_of(simulation::process& one);
 /// Makes the process reconnect to `server`, unless it is connected there.
 void move_to_server(simulation::process& one, std::size_t server);
@@ -20,11 +20,11 @@ struct held_write_options {
   /// If true, the connection breaks at once, and the client is routed to servers in an order that lets the held write be
   /// applied later. If false, the client has to notice the stall and find another server itself.
   bool steered = true;
-  /// If set, this many further writes pass, and the stall ends when the next write arrives at its server.
+  /// If set, this many writes pass after the held write. The stall ends when the write after those reaches a server.
   std::optional<std::size_t> release_after = std::nullopt;
 };
 
-/// Stalls the link from a follower or an observer to the leader, just before it forwards a write of one process.
+/// Holds back one write of a process, by stalling the link to the leader just before a follower or observer forwards it.
 ///
 /// A transaction that only checks does not count as a write. Writes that the process sends directly to the leader pass.
 /// A stall of more than `syncLimit` ticks loses the write.

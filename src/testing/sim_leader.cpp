@@ -51,8 +51,8 @@ void sim_leader::send(std::size_t member, sim_message what) {
   of_.wires().send(self_.id(), to->second.via, std::move(what));
 }
 
-// Accepts a follower, but sends the history and the new epoch only once a quorum follows. Without a quorum, another leader
-// may still be committing. A follower with the new epoch could then win the next election although it lacks those commits.
+// Accepts a follower. The followers get the history and the new epoch only once they form a quorum with this leader. Until
+// then, another leader may still commit. A follower that had the new epoch could win the next election without those commits.
 void sim_leader::take(std::size_t member, std::size_t via, std::uint64_t stream) {
   followers_[member] = {.stream = stream, .via = via, .last_tick = half_ticks_ / 2, .waits_since = world_.clock.now()};
   const auto voters =
@@ -201,8 +201,8 @@ bool sim_leader::is_alive(backend::session_id which) const {
   return processor_->sessions().find(which) != nullptr && !closing_.contains(which);
 }
 
-// Reopens a connection in the leader's processor, which closes a session's connection when the session gets another one. The
-// calls use the time of the session's last renewal, because reopening must not extend the session.
+// Reopens a connection in the leader's processor. The processor keeps only one connection per session open, and has closed
+// `which` for another. Reopening must not renew the session, so the calls below pass the time of the last renewal.
 void sim_leader::reopen(client_connection& which) {
   const auto before = *processor_->sessions().find(which.session);
   auto last_renewal = world_.instant_of(self_.id());
@@ -312,8 +312,7 @@ void sim_leader::arm_expiry() {
   }
 }
 
-// Marks all sessions of an expiry bucket as closing, and closes them one by one, after the requests that have already
-// arrived.
+// Marks the timed-out sessions as closing. Each is closed separately, after the requests that have already arrived.
 void sim_leader::end_sessions() {
   constexpr duration most_for_one = std::chrono::microseconds(200);
   auto when = world_.clock.now();

@@ -358,7 +358,8 @@ void sim_member::on_message(std::size_t from, sim_message& what) {
   of_.has_output(id_);
 }
 
-// Forwards an observer's message to the leader. The observer's session renewals stay here until the leader's next ping.
+// Forwards an observer's message to the leader. The session renewals in the message are kept back, and go out with this
+// follower's reply to the leader's next ping.
 void sim_member::relay_to_leader(std::size_t observer, sim_message& what) {
   if (what.what == kind::follow) observers_[observer] = what.stream;
   const auto known = observers_.find(observer);

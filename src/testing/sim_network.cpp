@@ -50,8 +50,8 @@ void sim_names::look_up(const std::vector<transport::server_name>& servers,
                         [report = std::move(report), progress = std::move(progress)] { report(progress); });
 }
 
-// An outdated address leads to the other ensemble only for a host that has had a session. Any other host finds a closed port
-// there, because a client without an earlier session cannot tell that it has reached the wrong ensemble.
+// A server's former address leads to the other ensemble, or to a closed port if the host `from` has never had a session. A
+// client without an earlier session could not tell that it has reached the wrong ensemble.
 std::size_t sim_names::route(const sim_host& from, const std::string& ip) const {
   const auto found = std::find(addresses_.begin(), addresses_.end(), ip);
   if (found != addresses_.end()) return static_cast<std::size_t>(found - addresses_.begin());

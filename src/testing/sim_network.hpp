@@ -24,7 +24,7 @@ class sim_names {
   /// `has_output` is called when the other ensemble has something to send.
   sim_names(sim_world& world, std::size_t servers, std::function<void()> has_output);
 
-  // The servers that outdated addresses lead to. sim_network must add them after the real servers, in this order.
+  // A server's former address leads to one of these two. sim_network must add them after the real servers, in this order.
   [[nodiscard]] sim_server& other_ensemble() noexcept { return other_ensemble_; }
   [[nodiscard]] sim_server& closed_port() noexcept { return closed_port_; }
 

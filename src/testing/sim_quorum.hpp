@@ -27,7 +27,7 @@ class sim_quorum {
   void note_expiry() noexcept { ++expirations_; }
   [[nodiscard]] std::size_t majority() const noexcept { return (size() - rules_.observers) / 2 + 1; }
   [[nodiscard]] bool votes(std::size_t member) const noexcept { return member + rules_.observers < size(); }
-  /// Whether the member is an observer that follows a follower.
+  /// Whether the member is an observer that syncs from a follower instead of the leader.
   [[nodiscard]] bool has_master(std::size_t member) const noexcept { return rules_.observer_masters && !votes(member); }
   [[nodiscard]] std::int64_t sync_limit() const noexcept { return static_cast<std::int64_t>(rules_.sync_limit); }
   /// How long a leader and a follower tolerate each other's silence.

@@ -47,7 +47,7 @@ class sim_server {
   [[nodiscard]] virtual const backend::processor& serving() const noexcept = 0;
   [[nodiscard]] virtual backend::processor& serving() noexcept = 0;
 
-  /// @param rejection  The error with which the server rejects the request, or `ok`. An error needs can_be_throttled().
+  /// @param rejection  The error with which the server rejects the request, or `ok`. It is `ok` unless can_be_throttled().
   virtual void receive(backend::connection_id from, const std::string& frame, errc rejection) = 0;
   /// The connection is gone on both ends.
   virtual void forget(backend::connection_id which) = 0;

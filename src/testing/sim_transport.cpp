@@ -41,7 +41,7 @@ class narrow_link final : public wire::stream, public std::enable_shared_from_th
   }
   progress write(std::string_view bytes) override {
     if (!std::exchange(has_written_, true))
-      return wide_->write(bytes);  // It may be a four-letter command, which pass_on() cannot forward.
+      return wide_->write(bytes);  // The first write may be a four-letter command, which is not a frame.
     bytes = bytes.substr(0, send_buffer_bytes - send_buffer_.size());
     send_buffer_.append(bytes);
     if (sending_ == 0) send_packet();
@@ -116,9 +116,9 @@ class narrow_link final : public wire::stream, public std::enable_shared_from_th
   handler writable_;
 };
 
-/// Limits a simulated connection to a bandwidth in each direction. The client then receives frames in pieces, and its writes
-/// block when the send buffer is full. With a bandwidth of 0, the function returns `wide` itself. Any other
-/// bandwidth may change later, but not to 0.
+/// Limits the connection `wide` to `*bytes_per_second` in each direction. The client then receives frames in pieces, and its
+/// writes block when the send buffer is full. A limit of 0 means no limit, and `wide` itself is returned. Any other limit
+/// may change later, but not to 0.
 std::shared_ptr<wire::stream> with_bandwidth(std::shared_ptr<wire::stream> wide, scheduler& clock,
                                              std::shared_ptr<const std::size_t> bytes_per_second) {
   if (*bytes_per_second == 0) return wide;

@@ -40,7 +40,7 @@ struct sim_world {
   settings rules;
   time_point started = clock.now();
   sim_counters counters = sim_counters(rules.first_sequence);
-  /// For each session that has reconnected to a server with a lower timeout limit, the shortest timeout that was negotiated.
+  /// The shortest negotiated timeout of each session that has reconnected to a server with a lower maximum timeout.
   std::map<std::int64_t, duration> shortened_sessions = {};
   /// How far the wall clock of each server is ahead of the true time.
   std::map<std::size_t, duration> wall_offsets = {};

@@ -155,8 +155,8 @@ bool contender::rewrite() {
   return true;
 }
 
-// A pending acquisition must complete within half of `close_timeout`. A closing client may use that time to finish work that
-// it has accepted, such as a checkpoint.
+// Called when the client closes. A pending acquisition must then complete within half of `close_timeout`. The client may use
+// that time to finish the work that it has accepted, such as a checkpoint.
 void contender::wind_down() {
   if (acquiring_) due_ = std::min(due_, end_of(client_options().close_timeout / 2));
 }

@@ -32,7 +32,7 @@ class contender final : public participant {
 
   /// Checks the grant, and returns whether it is held.
   bool look();
-  /// Whether each subscription of watch_writes() that is not cancelled last reported `count` writes.
+  /// Whether the subscriptions of watch_writes() have seen `count` writes. A cancelled subscription is ignored.
   [[nodiscard]] bool sees_writes(std::size_t count) const {
     return seen_[0] == count && (cancelled_ || seen_[1] == count);
   }

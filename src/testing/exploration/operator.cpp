@@ -17,8 +17,8 @@ exploration_schedule with_operator(exploration_schedule drawn) {
   }
   // A lease needs a session timeout of somewhat more than two ticks (exploration_bounds::least_ticks).
   const auto shortest = std::chrono::ceil<std::chrono::milliseconds>(drawn.world.tick_time * 5 / 2);
-  // A server's maximum session timeout must also leave time for lease renewals, each of which takes six messages. On the
-  // slowest network, the maximum therefore cannot be less than the clients' own `timeout`.
+  // The session timeout must also leave time for lease renewals, which take six messages each. `for_network` is the shortest
+  // timeout that does so. The slowest network needs the full `timeout`.
   const auto for_network = std::min<duration>(timeout, 50 * drawn.world.most_latency);
   if (drawn.world.servers > 1 && timeout > shortest && !random.one_in(3)) {
     for (std::size_t i = 0; i < drawn.world.servers; ++i) {

@@ -7,7 +7,7 @@
 
 namespace zkr::testing {
 
-/// Adds what `schedule_limits::operated` describes to a schedule, using a separate random generator.
+/// Adds runs of `zkr break` and the rest of `schedule_limits::operated` to a schedule, using a separate random generator.
 [[nodiscard]] exploration_schedule with_operator(exploration_schedule drawn);
 
 /// Runs the `zkr break` commands of a schedule, each in its own process.

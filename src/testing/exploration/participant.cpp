@@ -191,8 +191,8 @@ void participant::trace_lease() {
   server_ = process_.server().value_or(server_);
   const auto end = client_access::lease_end(client_);
   const auto before = std::exchange(lease_end_, end);
-  // A renewal counts only if it went through a voting server. A session's first lease counts even on an observer, because
-  // the ZooKeeper leader itself has created the session.
+  // `covered_until_` follows only the lease renewals that went through a voting server. A session's first lease is an
+  // exception, because the ZooKeeper leader itself creates the session, even for a client of an observer.
   const auto session = client_.session().id;
   const bool is_first = std::exchange(leased_session_, session) != session;
   const bool is_voter = server_ + world.observers < world.servers;

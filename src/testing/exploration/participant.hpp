@@ -61,8 +61,8 @@ class participant {
 
   /// Checks whether the servers still have the participant's session. Call it after the servers have expired sessions.
   void look_for_session();
-  /// Whether the session has expired, and the lease is still valid only because it was renewed through an observer that
-  /// follows a follower. docs/recipes/promises.md does not guarantee mutual exclusion for such a lease.
+  /// Whether the session has expired, but renewals through a ZooKeeper observer have kept the lease valid. This applies only
+  /// to an observer that syncs from a follower. docs/recipes/promises.md does not guarantee mutual exclusion in that case.
   [[nodiscard]] bool has_excused_lease() const;
   /// The rate of a participant's clock relative to the simulation's.
   [[nodiscard]] static double clock_rate(const exploration_schedule& in, std::size_t number) {
@@ -73,12 +73,12 @@ class participant {
  protected:
   /// Called when its client closes, to bring the deadlines of pending calls forward.
   virtual void wind_down() = 0;
-  /// Called when its process resumes, to move the deadlines that passed during the pause to now.
+  /// Called when the process resumes after a pause. Each deadline that has passed during the pause moves to the current time.
   virtual void excuse() = 0;
 
   /// Registers the start of a call, and returns its number.
   std::size_t begin();
-  /// The latest simulation time at which a wait of this length ends by the participant's own clock.
+  /// Returns the latest simulation time at which a wait that starts now can end. The participant's own clock measures `wait`.
   [[nodiscard]] time_point end_of(duration wait) const;
   void look_at_lease();
   [[nodiscard]] bool dead() const noexcept { return dead_; }
@@ -89,10 +89,10 @@ class participant {
  private:
   class listener;
 
-  /// Reports a violation unless the faults of the run explain the loss.
+  /// Reports a violation unless the faults of the run explain why the participant has lost its lease or its session.
   void demand_cause(const std::string& lost);
-  /// Updates `covered_until_`, which is when the lease would end without its renewals through a ZooKeeper observer that
-  /// follows a follower. The guarantees exclude such renewals.
+  /// Updates `covered_until_`, the end of the lease that the guarantees cover. They do not cover a renewal through a
+  /// ZooKeeper observer that syncs from a follower.
   void trace_lease();
 
   const exploration_schedule& schedule_;

@@ -120,8 +120,8 @@ class player final : public stage {
     }
   }
 
-  /// Checks that every holder's znode exists. Counting the holders would rarely reveal a wrongly deleted znode, because the
-  /// holder's watch usually ends its grant before the next contender acquires.
+  /// Checks that every holder's znode exists. A wrongly deleted znode rarely leads to two holders, because the holder's
+  /// watch usually ends the grant before the next contender acquires. Counting the holders is therefore not enough.
   void look_for_znodes() {
     if (schedule_.where != regime::inside || !schedule_.breaks.empty() || judge_.aftermath().lost_up_to != 0) return;
     for (auto* const one : here_) {
@@ -163,8 +163,8 @@ class player final : public stage {
     return number % 2 == 0 ? grant_mode::exclusive : grant_mode::shared;
   }
 
-  /// Makes all contenders withdraw and release, and checks that no ephemeral znode remains. A client must delete the znodes
-  /// of its abandoned creates even while it is idle, and not only when its next write makes it reconnect.
+  /// Makes all contenders withdraw and release, and checks that no ephemeral znode remains. A create that a client has given
+  /// up may still be applied. The client must then delete that znode even while idle, not only at its next write.
   void everybody_rests() {
     std::string stray;
     std::int64_t seen = -1;
@@ -231,12 +231,12 @@ class player final : public stage {
           token = one->token();
           since = world_.now();
         }
-        // A grant may end soon after the faults have ended, because its lease counts from the session's last renewal, which
-        // may precede the acquisition. The contender then acquires again.
+        // A grant may still be lost soon after the faults have ended. Its lease starts at the session's last renewal, which
+        // may have been before the acquisition. The contender then acquires again.
         if (one->now() == contender::state::stale && one->acquire({}, grant_mode::exclusive)) token = 0;
       }
-      // Servers that have lost their data reject the observing client until that client gives up its session. The time limit
-      // therefore counts only while the client is connected.
+      // Contender 0 observes the holder. Servers that have lost their data reject its client until the client gives up its
+      // session. The time limit therefore runs only while that client is connected.
       if (here_[0]->session() != session_state::connected) since = world_.now();
       if (token != 0 && world_.now() > std::max(since, caught_up_) + bounds_.convergence) {
         judge_.broken("convergence", "an observer does not see the current holder");

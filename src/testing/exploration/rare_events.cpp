@@ -101,8 +101,8 @@ void connection_faults::check(victim& one) {
     one.since = into_.elapsed();
     one.connections = host.connections;
   }
-  // A third of the session timeout allows for a short partition and one backoff. A single address may be a load balancer, so
-  // the client may make more attempts there.
+  // A reconnect may take two slow handshakes, plus a third of the session timeout for a short partition and one backoff. A
+  // client with only one address may make more attempts, because that address may be a load balancer.
   const auto longest = 2 * slowest_handshake_ + schedule_.session_timeout / 3;
   const std::size_t further = world_.server_count() == 1 ? 10 : world_.server_count() + 2;
   if (into_.elapsed() > one.since + longest)
@@ -301,8 +301,8 @@ void rare_events::delete_at_once(std::size_t tree) {
   operator_.async_commit(std::move(removal), [this, tree](const result<std::vector<transaction_result>>& removed) {
     if (removed) return delete_from(tree + 1);
     if (removed.error().code() == errc::closed) return;
-    // After `insist_after_`, retry only the transaction. On a slow network, each remove_tree() can make the recipe recreate
-    // a znode just in time to fail the next transaction, so alternating between the two might never end.
+    // After `insist_after_`, retry the transaction without falling back to remove_tree(). On a slow network, alternating
+    // might never end: each remove_tree() can make the recipe recreate a znode, which fails the next transaction.
     world_.now() > insist_after_&& world_.find(trees_[tree]) ? delete_at_once(tree) : delete_from(tree);
   });
 }
@@ -360,8 +360,8 @@ void rare_events::end_outage(const step& one, const outage& of) {
   }
 }
 
-// Whether the servers must have expired the session of the client that this outage has hit. That is not certain after a
-// recent server fault or restore, because a new ZooKeeper leader and a restore both restart all session timeouts.
+// Whether the session of the client that `outage_step` has hit must have expired by the end of that step. The expiry is not
+// certain after a recent server fault or restore, because a new ZooKeeper leader or a restore restarts all session timeouts.
 bool rare_events::is_overdue(const step& outage_step) const {
   const auto now = outage_step.at + outage_step.span;
   const auto is_recent = [&](const step& one) {

@@ -85,8 +85,8 @@ class bulk_loads {
   std::list<load> running_;
 };
 
-/// Carries out the steps that step_kind calls rare events, such as the restore of a snapshot. The class tells the referee
-/// which violations each event excuses, and for how long.
+/// Carries out the rare events of a schedule, such as the restore of a snapshot. The class tells the referee which
+/// violations each event excuses, and for how long.
 class rare_events {
  public:
   struct limits {

@@ -54,7 +54,7 @@ class stall_author {
     act(at, step_kind::release, whom);
   }
 
-  /// Makes all contenders withdraw and release. Returns a time at which the recipe is free.
+  /// Makes all contenders withdraw and release. Returns a time by which no contender holds or awaits a grant.
   duration all_rest(duration at) {
     for (std::size_t i = 0; i < into_.contenders; ++i) rest(at, i);
     return at + timeout_ / 10;
@@ -72,7 +72,7 @@ class stall_author {
     if (kind == step_kind::hold_write) {
       one.count = random_.one_in(2) ? 0 : random_.below(4);
     } else {
-      one.count = random_.below(6) % 5 % 4;  // Half of the stalls are towards the leader.
+      one.count = random_.below(6) % 5 % 4;  // Half of the stalls block only the link to the leader.
       one.offset = random_.until(4 * into_.world.most_latency);
     }
     into_.steps.push_back(one);
@@ -111,8 +111,8 @@ class stall_author {
     return random_.one_in(2) ? second_stall(kind, end, whom) : end;
   }
 
-  /// Adds a second stall, which hits the cleanup of contender `whom`. Meanwhile the other contenders acquire, and the
-  /// holder's notifications may be delayed.
+  /// Adds a second stall, which delays the writes with which contender `whom` cleans up. Meanwhile the other contenders
+  /// acquire, and the holder's notifications may be delayed.
   duration second_stall(step_kind kind, duration at, std::size_t whom) {
     at += 10 * into_.world.most_latency;
     const auto end = stall(kind, at, whom);
@@ -141,8 +141,8 @@ class event_author {
     const auto second = random_.one_in(4) ? choose(allowed) : first;
     add(first);
     if (second != first) add(second);
-    // In a DNS outage with a `count` of 1, server 0 refuses the contender. Move that same server, because the contender
-    // could not reach a majority of three servers if another one had moved.
+    // A `dns_outage` step with a `count` of 1 makes server 0 refuse the contender's connections. `move_server` must
+    // therefore move server 0. If it moved another server, the contender could not reach a majority of three servers.
     for (auto& one : into_.steps) {
       if (one.kind == step_kind::move_server && (first == step_kind::dns_outage || second == step_kind::dns_outage))
         one.count = 0;
@@ -164,16 +164,16 @@ class event_author {
     std::vector<step> kept;
     for (const auto& one : steps) {
       const bool disturbs = is_fault(one.kind) || one.kind == step_kind::close;
-      // Always remove `wipe` steps. A wipe restarts the zxids, by which the referee tells which grants predate a rare event.
+      // Always remove `wipe` steps, because a wipe restarts the zxids. The referee needs the zxids to tell which grants are
+      // older than a rare event.
       if (!disturbs || (one.kind != step_kind::wipe && random_.one_in(share))) kept.push_back(one);
     }
     steps = std::move(kept);
     for (const auto& one : steps) moments_.push_back(one.at);
   }
 
-  /// Draws one of the `allowed` kinds. The draw includes the forbidden kinds up to step_kind::rewrite, and skips them if
-  /// they come up. Forbidding such a kind therefore changes the schedules of only those seeds that had drawn it. The kinds
-  /// after `rewrite` take part in the draw only if they are allowed.
+  /// Draws one of the `allowed` kinds. Every kind up to step_kind::rewrite takes part in the draw, and a forbidden result is
+  /// skipped. Forbidding such a kind thus changes only the seeds that had drawn it. Later kinds take part only if allowed.
   step_kind choose(const std::vector<step_kind>& allowed) {
     const auto is_allowed = [&](step_kind one) {
       return std::find(allowed.begin(), allowed.end(), one) != allowed.end();
@@ -243,9 +243,9 @@ class event_author {
   /// Limits the network's bandwidth, gives it a steady latency, and adds steps in which contenders saturate it.
   void load() {
     auto& world = into_.world;
-    const auto least = static_cast<std::size_t>(seconds(800'000) / timeout_);  // 32 KiB must take less than T/20.
+    const auto least = static_cast<std::size_t>(seconds(800'000) / timeout_);  // 32 KiB must take < timeout_/20.
     world.bytes_per_second = random_.one_in(3) ? 100'000'000 : least + random_.below(300'000);
-    // exploration_bounds::convergence does not grow with the timeout, so the latency must not either.
+    // Cap the latency for long session timeouts, because the time limit exploration_bounds::convergence is fixed.
     const auto scale = std::min<duration>(timeout_, seconds(4));
     world.most_latency = milliseconds(1) + random_.until(scale / (world.servers == 1 ? 80 : 240));
     world.least_latency = world.most_latency * 3 / 4;
@@ -300,8 +300,8 @@ class event_author {
     if (random_.one_in(2)) {
       into_.world.super_user = "super:secret";
       // `zkr break` cannot block a super user's lease renewals with an ACL. Only the mark that the tool writes into the
-      // holder's znode stops such a holder, so the mark must not be overwritten here. For the same reason, `zkr break
-      // --lease` is not safe against a super user of an earlier release, which ignores the mark.
+      // holder's znode stops such a holder, so no step may overwrite that mark. Holders of earlier releases ignore the mark,
+      // so `zkr break --lease` is not safe against them if they are super users.
       for (auto& one : into_.breaks) one.ignored = false;
     }
     const auto length = timeout_ / 4 + random_.until(timeout_);

@@ -20,8 +20,8 @@ void referee::given(std::size_t task, std::int64_t token, bool held, grant_mode 
     tokens_.emplace(token, mode);
     return;
   }
-  // An acquisition that began after another grant was issued must get a higher fencing token. Overlapping acquisitions may
-  // get their tokens out of order only if the run breaks the assumptions of the guarantees.
+  // A fencing token must exceed the tokens that were issued before its acquisition began. If the run keeps the assumptions
+  // of the guarantees, a held grant's token must also exceed the tokens that were issued during the acquisition.
   const auto floor = (held && where_ == regime::inside ? given_ : from.before).floor_of(mode);
   if (ordered() && token <= floor) {
     broken("tokens grow", "token " + std::to_string(token) + " was issued after token " + std::to_string(floor));
@@ -75,8 +75,8 @@ void referee::restored() {
 void referee::landed(const std::vector<landed_write>& writes, bool condition_repeats) {
   marks before;
   for (const auto& [token, task] : writes) {
-    // Skip the writes of grants from before a loss of data. Such a write can pass its check again, because the former
-    // holder's znode, or the version that guards the write, may have come back.
+    // Skip the writes of grants that are older than a loss of data. `only_while` may wrongly accept such a write, because
+    // the former holder's znode, or the version that `only_while` compares, may exist again.
     if ((aftermath_.restored || condition_repeats) && predates_loss(token)) continue;
     const auto mode = mode_of(token);
     const auto floor = before.floor_of(mode);

@@ -24,7 +24,7 @@ class referee {
 
   /// Records that an acquisition has returned a grant.
   void given(std::size_t task, std::int64_t token, bool held, grant_mode mode = grant_mode::exclusive);
-  /// Reports how many grants are held now. Returns true if the number exceeds the limit and has just grown.
+  /// Reports how many grants are held now. Returns true if there are too many holders, and more than at the previous call.
   bool held_now(std::size_t exclusive, std::size_t shared = 0);
   /// Reports the result of held() for a grant that has already ended.
   void ended_grant(std::int64_t token, bool held);

@@ -93,8 +93,8 @@ class author {
     return end;
   }
 
-  /// Adds steps in which clients can reach only a ZooKeeper leader that has been replaced without knowing it. That leader is
-  /// partitioned, stalls before it would have stepped down, and resumes when the new leader may have expired sessions.
+  /// Adds steps in which clients can reach only a deposed ZooKeeper leader. The leader is partitioned from the other servers,
+  /// and stalls at about the time when it would step down. It resumes when the new leader may already have expired sessions.
   duration deposed_leader(duration begin) {
     const auto tick = into_.world.tick_time;
     const auto goes_on = begin + sync_timeout() + timeout_ + random_.until(tick + tick / 2);
@@ -136,8 +136,8 @@ class author {
   const duration timeout_;
 };
 
-/// Fills a schedule for three servers with coinciding faults. Only several faults at once put a lease to the test, and
-/// a random schedule rarely times them right. The session timeout T is only a few ticks, where lease rules differ most.
+/// Fills a schedule for three servers with coinciding faults. A lease is at risk only if several faults coincide, which is
+/// rare in a random schedule. The session timeout is only a few ticks, because a wrong lease rule shows best there.
 void draw_coinciding_faults(random_source& random, exploration_schedule& into) {
   into.world.servers = 3;
   // A lease needs many messages within one session timeout, so the latency is low.
@@ -275,7 +275,7 @@ exploration_schedule draw_with_tick(std::uint64_t seed, const schedule_limits& w
   for (std::size_t i = 0; i < drawn.contenders; ++i) {
     drawn.steps.push_back({.at = random.until(milliseconds(300)), .kind = step_kind::acquire, .whom = i});
   }
-  // A step that closely follows another one finds that step's requests still in flight.
+  // A third of the steps follow the previous step so closely that its requests are still in flight.
   auto at = milliseconds(300) + random.until(milliseconds(300));
   auto count = 20 + random.below(20);
   if (within.most_steps != 0) count = std::min<std::uint64_t>(count, within.most_steps);
@@ -298,8 +298,8 @@ exploration_schedule draw_long_schedule(std::uint64_t seed, const schedule_limit
   const auto tick =
       has_coinciding_faults(seed) ? milliseconds(15'000) : ticks.at(random_source(seed).below(ticks.size()));
   auto drawn = draw_with_tick(seed, within, tick);
-  // With a session timeout of two ticks, a lease is safe only if no clock runs fast (docs/design/leases.md). With short
-  // ticks, the lease's 20 ms of slack make up for a fast clock. These ticks are too long for that, so no clock may run fast.
+  // With a session timeout of two ticks, a lease is safe only if no clock runs fast (docs/design/leases.md). The lease rule's
+  // 20 ms of slack make up for a fast clock only if the tick is short. The ticks here are long, so no clock may run fast.
   if (drawn.session_timeout < exploration_bounds().least_ticks * tick) {
     for (auto& rate : drawn.clock_rates) rate = std::min(rate, 1.0);
   }

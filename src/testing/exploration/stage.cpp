@@ -197,8 +197,8 @@ bool stage::start(const step& one, std::size_t place, std::size_t number) {
 
 bool stage::start_on_servers(const step& one, std::size_t place) {
   if (!is_rare(one.kind)) return servers_.start(place, with_server(one));
-  // The step `age_versions` stands for almost 2^32 writes, and runs only while all clients are closed. An open client may
-  // remember a version, and would see that version again after a few writes, which cannot happen in reality.
+  // The step `age_versions` simulates almost 2^32 writes at once, so all clients must be closed. An open client may remember
+  // a znode's version. It would see that version again after only a few writes, which cannot happen in reality.
   const auto is_closed = [](const auto& who) { return who->now() == participant::state::closed; };
   if (one.kind == step_kind::age_versions && !std::all_of(all_.begin(), all_.end(), is_closed)) return false;
   return events_.start(place);
@@ -342,7 +342,7 @@ void stage::clean_up(const std::vector<std::string>& own_nodes) {
     const auto found = left();
     if (!found.empty()) judge_.broken("nothing is left", found.front() + " still exists after all clients were closed");
   }
-  // A closing client without a connection waits for this long to reconnect and finish the work that it has accepted.
+  // `storing` is how long a client that closes while disconnected tries to reconnect, in order to finish its accepted work.
   const auto storing = client_options().close_timeout / 2 / slowest_clock_rate(schedule_);
   (void)until([&] { return judge_.all_answered(); }, std::chrono::duration_cast<duration>(storing));
   if (!until([] { return false; }, bounds_.answer) && failed()) return;

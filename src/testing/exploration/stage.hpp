@@ -74,8 +74,8 @@ class stage {
     if (!met) world_.run_for(end - world_.now());
     return met && !failed();
   }
-  /// Reports that the recipe has not recovered. If the simulated servers have different data, the function reports that
-  /// instead, because a correct recipe may then wait too.
+  /// Reports that the recipe has not recovered. If the simulated servers disagree about the data, the function reports the
+  /// disagreement instead, because even a correct recipe may then be stuck.
   void no_recovery(const std::string& what);
   /// Returns the finished run.
   exploration_run finish_run();

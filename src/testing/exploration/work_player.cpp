@@ -93,7 +93,7 @@ bool worker::withdraw() {
   return true;
 }
 
-/// A closing client waits for accepted work, for half of its `close_timeout`.
+/// Gives the pending calls at most half of `close_timeout`, which is how long a closing client waits for its accepted work.
 void worker::wind_down() {
   for (auto& one : calls_) one.due = std::min(one.due, end_of(client_options().close_timeout / 2));
 }
@@ -166,8 +166,8 @@ class work_player final : public stage {
     judge_.broken(wrong->invariant, wrong->text);
   }
 
-  /// Whether a violation of mutual exclusion is excused by participant::has_excused_lease(). The workload cannot decide that
-  /// itself, because it does not know through which servers the leases were renewed.
+  /// Whether `invariant` is about mutual exclusion, and some worker has a lease that the guarantees do not cover (see
+  /// participant::has_excused_lease()). The workload cannot tell, because it does not know which servers renewed the leases.
   [[nodiscard]] bool is_excused(std::string_view invariant) const {
     return (invariant == "one holder" || invariant == "one owner") &&
            std::any_of(here_.begin(), here_.end(), [](const worker* one) { return one->has_excused_lease(); });

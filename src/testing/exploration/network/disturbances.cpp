@@ -21,8 +21,8 @@ bool disturbances::explain_loss(std::size_t whom, duration now) const {
 bool disturbances::explain_early_loss(std::size_t whom, duration granted, duration disconnected, duration now) const {
   const auto timeout = schedule_.session_timeout;
   const auto is_early = [&](duration met) { return met < granted + timeout / 2 && now < met + timeout; };
-  // ZooKeeper 3.5 closes the connection at the first request of a type that it does not know. If that happens during a
-  // `slow_handshakes` step, the reconnect is slow too, so the delay also counts from the time `disconnected`.
+  // ZooKeeper 3.5 closes the connection when it gets a request of an unknown type. During a `slow_handshakes` step, the
+  // resulting reconnect is slow. The delay then hits the client at the time `disconnected`, not only at the step's start.
   const bool hangs_up = schedule_.world.compatibility == server_compatibility::apache_3_5;
   return std::any_of(faults_.begin(), faults_.end(), [&](const step& one) {
     auto delay = one.kind == step_kind::slow_handshakes ? one.offset : duration::zero();
@@ -47,7 +47,8 @@ bool disturbances::settings_allow_lease(std::size_t whom) const {
     const bool has_resumed = one.kind == step_kind::crash && one.whom == whom && one.offset != duration::zero();
     if (has_resumed) timeout = std::min(timeout, one.offset);
   }
-  // A write takes up to six messages in an ensemble. A lease is renewed early enough to leave time for five writes.
+  // A write takes up to six messages in an ensemble, and two with a standalone server. The client renews its lease early
+  // enough to leave time for five writes.
   const auto write = (schedule_.world.servers == 1 ? 2 : 6) * schedule_.world.most_latency;
   return rate >= bounds.slowest_clock && rate <= bounds.fastest_clock && timeout == schedule_.session_timeout &&
          write <= timeout / 20 && !schedule_.clients.lease_margin && !schedule_.world.min_session_timeout;
@@ -79,16 +80,16 @@ duration disturbances::outage_since(std::size_t whom, duration from, duration re
       case step_kind::crash: break;
       case step_kind::cut:
       case step_kind::pause: count(one.at + one.span, one.span); break;
-      // A lease must survive an outage of a tenth of the session timeout. A delay of up to `slowest_handshake` counts as
-      // such an outage, so the delay excuses the loss of a lease only together with another fault.
+      // A lease must survive an outage of a tenth of the session timeout. A handshake delay of up to `slowest_handshake`
+      // counts as an outage of that length. Such a delay alone therefore does not excuse a lost lease.
       case step_kind::slow_handshakes:
         count(one.at + one.span, one.offset <= slowest_handshake ? std::max(reconnect, timeout / 10) : timeout);
         break;
       case step_kind::dns_outage:
       case step_kind::move_server:
       case step_kind::drop: count(one.at, reconnect); break;
-      // These faults strike only at the client's next request, which may be a ping a third of the session timeout later.
-      // They therefore count however long ago their step was.
+      // These faults wait for the client's next request, which may be a ping a third of the session timeout later. They are
+      // therefore counted even if their step was before `from`.
       case step_kind::lose_request:
       case step_kind::lose_reply: count(duration::max(), reconnect); break;
       case step_kind::throttle: count(duration::max(), timeout / 20); break;

@@ -35,7 +35,7 @@ void draw_burst(random_source& random, exploration_schedule& into, duration begi
     const auto action = actions.at(random.below(actions.size()));
     for (std::size_t whom = 0; whom < into.contenders; ++whom) {
       add(wave, milliseconds(2), {.kind = action, .whom = whom});
-      // The `lose_request` fault often hits the read that a client sends in response to a watch event.
+      // The request that `lose_request` drops is often the read with which a client responds to a watch event.
       const auto fault = random.one_in(4) ? step_kind::drop : step_kind::lose_request;
       if (random.one_in(2)) add(wave, wave_period / 2, {.kind = fault, .whom = whom, .count = random.below(4)});
     }
@@ -52,8 +52,8 @@ exploration_schedule with_lagging_crowd(exploration_schedule drawn, const schedu
   world.least_latency = simulation_options().least_latency;
   world.most_latency = simulation_options().most_latency;
 
-  // Move the schedule's existing steps after the bursts, because the faults of those steps would keep many contenders from
-  // taking part in a burst. Only eight steps are kept, so that the run stays short.
+  // Postpone the existing steps until after the bursts. Their faults would otherwise keep many contenders out of a burst.
+  // Only eight of these steps are kept, so that the run stays short.
   drawn.steps.resize(std::min<std::size_t>(drawn.steps.size(), 8));
   const auto delay = (crowd_bursts + 1) * burst_period;
   for (auto& one : drawn.steps) one.at += delay;

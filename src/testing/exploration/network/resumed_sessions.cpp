@@ -11,12 +11,12 @@ exploration_schedule with_resumed_sessions(exploration_schedule drawn) {
   random_source random(drawn.world.seed ^ 0x71c4e7U);
   auto& world = drawn.world;
   auto& steps = drawn.steps;
-  // The configured timeout must be long. A lease that is wrongly computed from it then outlasts both an election and the
-  // shorter timeout with which another process has created the session.
+  // Make the session timeout long, so that a lease can outlast an election plus the shorter timeout of a resumed session.
   drawn.session_timeout = std::max<duration>(drawn.session_timeout, 16 * world.tick_time);
   const auto timeout = drawn.session_timeout;
   world.servers = std::max<std::size_t>(world.servers, 3);
-  // A lease needs a session timeout of somewhat more than two ticks, and time for writes that take six messages each.
+  // A lease needs a session timeout of somewhat more than two ticks. The latency is limited so that a write, which takes six
+  // messages, needs at most 1/20 of the shortest timeout.
   const duration shortest = world.tick_time * 5 / 2;
   world.most_latency = std::min<duration>(world.most_latency, shortest / 120);
   const auto longest = timeout * 5 / 4;

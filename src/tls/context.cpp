@@ -41,9 +41,9 @@ int verification(role of) noexcept {
 
 /// Verifies a chain, and accepts a trusted intermediate CA whose root is missing, as Java does.
 ///
-/// Setting X509_V_FLAG_PARTIAL_CHAIN from the start would accept more: a trusted certificate that is not a CA, and an
-/// intermediate CA whose trusted root has expired or forbids the name. So the flag is set only in a second pass, after the
-/// first has found a trusted issuer and nothing above it.
+/// X509_V_FLAG_PARTIAL_CHAIN is set only in a second pass, if the first pass has found a trusted issuer without a root. Set
+/// from the start, the flag would also accept a trusted certificate that is not a CA. It would also accept an intermediate
+/// CA whose trusted root has expired or forbids the name.
 int verify_with_intermediates(X509_STORE_CTX* first, void* /*unused*/) {
   if (X509_verify_cert(first) == 1) return 1;
   if (X509_STORE_CTX_get_error(first) != X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT) return 0;
@@ -61,8 +61,8 @@ int verify_with_intermediates(X509_STORE_CTX* first, void* /*unused*/) {
   return verified ? 1 : 0;
 }
 
-/// Finds the CRLs for the certificate that is being checked. Returns none for the trust anchor, because the anchor's own CRL
-/// may cover only other certificates, and OpenSSL would report that as an error.
+/// Finds the CRLs for the certificate that is being checked. Returns none for the trust anchor (the top of the chain). The
+/// anchor's own CRL may exclude CA certificates from its scope, and the anchor must then still be accepted.
 STACK_OF(X509_CRL) * find_crls(const X509_STORE_CTX* check, const X509_NAME* issuer) {
   const bool is_anchor = X509_STORE_CTX_get_error_depth(check) == sk_X509_num(X509_STORE_CTX_get0_chain(check)) - 1;
   return is_anchor ? nullptr : X509_STORE_CTX_get1_crls(check, issuer);
@@ -108,8 +108,8 @@ owned<BIO> reader_of(const std::string& text) {
   return owned<BIO>(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
 }
 
-/// Loads the system's CA certificates. If OpenSSL's default path does not exist, the function tries the usual paths. That
-/// happens if OpenSSL was built for another system, like the copy in the release archive of `zkr`.
+/// Loads the system's CA certificates. OpenSSL's default path may not exist if OpenSSL was built for another system, as in
+/// the release archive of `zkr`. The function then tries the usual paths of Linux distributions.
 void use_system_authorities(SSL_CTX* into) {
   SSL_CTX_set_default_verify_paths(into);
   if (std::getenv(X509_get_default_cert_file_env()) != nullptr ||
@@ -125,9 +125,9 @@ void use_system_authorities(SSL_CTX* into) {
   ERR_clear_error();
 }
 
-/// Loads the system's openssl.cnf into the copy of OpenSSL in the release archive of `zkr`, and tolerates errors in the
-/// file. If that OpenSSL loaded the file by itself, an option that only Red Hat's OpenSSL knows would make the
-/// initialization fail. scripts/archive therefore builds OpenSSL to look in /etc/zkrecipes/ssl instead.
+/// Loads /etc/ssl/openssl.cnf, and tolerates errors in it. Only the OpenSSL in the release archive of `zkr` needs this.
+/// OpenSSL normally loads that file by itself, but then fails to initialize if the file has an option that only Red Hat's
+/// OpenSSL knows. To prevent that, scripts/archive changes OpenSSL's configuration directory to /etc/zkrecipes/ssl.
 /// @return False if OpenSSL has found its settings by itself.
 bool use_system_settings() {
   if (std::string_view(X509_get_default_cert_area()) != "/etc/zkrecipes/ssl") return false;
@@ -157,7 +157,7 @@ std::string use_authorities(SSL_CTX* into, const std::string& text, bool name_th
     if (one->crl != nullptr) added = X509_STORE_add_crl(store, one->crl) == 1;
     if (one->x509 == nullptr) continue;
     added = added && X509_STORE_add_cert(store, one->x509) == 1;
-    // Clients choose by these names which certificate to send.
+    // The server sends the names of these CAs to its clients, which use the names to choose a client certificate.
     if (name_them_to_clients) added = added && SSL_CTX_add_client_CA(into, one->x509) == 1;
   }
   sk_X509_INFO_pop_free(all, X509_INFO_free);
@@ -275,9 +275,8 @@ owned<SSL_CTX> context::read_files(std::string& problem) const {
     cause = last_error();
     return refuse(files.ca_folder, "cannot use this path as a directory of CA certificates");
   }
-  // Loads the CRLs from every file of the directory. OpenSSL itself finds only files with a hashed name, and `openssl
-  // rehash` gives none to a file with several entries. Certificates, in contrast, are still trusted only under a hashed
-  // name.
+  // Loads the CRLs from every file in the CA directories. OpenSSL itself finds only files with a hashed name, and `openssl
+  // rehash` skips a file with several entries. A certificate still needs a hashed name to be trusted.
   for (const std::string& file : files_in(files.ca_folder)) {
     std::error_code none;
     std::string is_no_pem;

@@ -51,7 +51,7 @@ std::string describe_other_format(std::string_view bytes) {
            "-destkeystore store.p12 -deststoretype PKCS12` and then `openssl pkcs12 -in store.p12 -out store.pem`";
   }
   const int element = first_asn1_element(bytes);
-  // A PKCS#12 file starts with its version, 3, and a private key with version 0 or 1.
+  // A PKCS#12 file starts with the version number 3. A private key also starts with a version number, but that is 0 or 1.
   if (element == V_ASN1_INTEGER && bytes.substr(0, 9).find("\x02\x01\x03") != std::string_view::npos) {
     return "it is a PKCS#12 keystore, not PEM; convert it with `openssl pkcs12 -in FILE -out store.pem`";
   }
@@ -93,8 +93,8 @@ std::optional<std::string> read_pem_file(const std::string& path, std::string& p
     problem = "it is a PKCS#7 bundle; convert it with `openssl pkcs7 -print_certs -in FILE -out certificates.pem`";
     return std::nullopt;
   }
-  // Concatenated files have byte order marks in the middle, and may lack a line break between them. OpenSSL would skip the
-  // certificates after such a place.
+  // A concatenation of several PEM files may have a byte order mark, or no line break, where two files meet. OpenSSL would
+  // skip the certificates after that point.
   replace_everywhere(*text, "\xEF\xBB\xBF", "");
   replace_everywhere(*text, "----------BEGIN ", "-----\n-----BEGIN ");
   return text;

@@ -41,7 +41,7 @@ bool is_valid_sni(std::string_view name) noexcept {
   return true;
 }
 
-/// Sets the name that a client asks for, and that the server's certificate must have. Returns false if it is not usable.
+/// Sets the server name that the client sends as SNI and expects in the certificate. Returns false if `name` is unusable.
 bool expect_server(SSL* ssl, const std::string& name, bool check_names) {
   X509_VERIFY_PARAM* const checks = SSL_get0_param(ssl);
   if (const auto ip = name.substr(0, name.find('%')); is_address(ip)) {
@@ -205,7 +205,7 @@ class tls_stream final : public wire::stream, public std::enable_shared_from_thi
     return {taken, over_};
   }
 
-  // Asks the underlying stream, because a TLS read would continue the handshake and send the buffered request.
+  // Asks the underlying stream. A read through TLS would continue the handshake, and then send the data buffered in `early_`.
   [[nodiscard]] bool peer_has_closed() override { return below_->peer_has_closed(); }
 
   [[nodiscard]] wire::ending end_reason() const override {

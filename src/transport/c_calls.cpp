@@ -128,7 +128,7 @@ void on_watch(zhandle_t*, int type, int, const char* path, void* context) {
 
 // ---- to the library -------------------------------------------------------------------------------------------------
 
-/// Null data has the length -1. The pointer is never null.
+/// Data in the library's format. Null data has the length -1, but even then `data` is not a null pointer.
 struct c_buffer {
   explicit c_buffer(const wire::buffer& bytes)
       : data(bytes && !bytes->empty() ? bytes->data() : ""), length(bytes ? static_cast<int>(bytes->size()) : -1) {}
@@ -326,8 +326,8 @@ std::optional<server_address> peer_of(zhandle_t* zh) {
   return to_server_address(peer, length);
 }
 
-// The asynchronous form of a local removal overwrites the completion's data (ZOOKEEPER-2320), so this uses the
-// synchronous form.
+// Removes the watch only in the library, without a request. The synchronous function is used because the asynchronous one
+// would overwrite its completion's data (ZOOKEEPER-2320).
 void forget_watch(zhandle_t* zh, const watched_node& one) {
   (void)zoo_remove_all_watches(zh, one.path.c_str(), one.children ? ZWATCHTYPE_CHILD : ZWATCHTYPE_DATA, 1);
 }

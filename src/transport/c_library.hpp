@@ -27,7 +27,7 @@ struct pending_call;
 
 /// One handle of the C library, and the context of all its watches.
 ///
-/// The session's mutex guards it, except for `session`, through which a watcher finds that mutex.
+/// The session's mutex guards the handle. Only `session` is read without it, because a watcher needs it to find that mutex.
 struct c_handle {
   std::atomic<c_session*> session{nullptr};
   zhandle_t* zh = nullptr;  ///< Null until zookeeper_init has returned or a first event has come.
@@ -35,9 +35,8 @@ struct c_handle {
   std::size_t users = 0;
   bool retired = false;  ///< The handle is about to be closed and replaced, so its events are ignored.
   log_channel log;
-  /// Held while a request is passed to the library. If the library's wakeup pipe is full, passing a request closes the
-  /// connection without logging an error, so the multi_gate would not notice. This lock keeps that from happening while
-  /// another thread is in zoo_amulti.
+  /// Held while a request is passed to the library. If the library's wakeup pipe is full, that call closes the connection. It
+  /// logs no error, so the multi_gate cannot notice. This lock prevents such a close while another thread is in zoo_amulti.
   std::mutex sending;
 };
 

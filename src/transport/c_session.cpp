@@ -17,11 +17,11 @@
 namespace zkr::transport {
 namespace {
 
-/// How long a server may take for its next reply while a session is closed.
+/// While the session is closing, the client waits at most this long for the server's next reply.
 constexpr auto longest_silence = std::chrono::seconds(1);
 
-/// The limit for the packet with which the library restores its watches. Servers accept 1 MiB, and the remainder is for
-/// watches that are set in the meantime.
+/// The size limit for the setWatches packet, with which the library restores its watches. Servers accept 1 MiB. The
+/// difference leaves room for watches that are set in the meantime.
 constexpr std::size_t most_watched_bytes = 800'000;
 /// The size of a path's length field in that packet.
 constexpr std::size_t length_bytes = 4;
@@ -186,8 +186,8 @@ void c_session::log_problems(const std::vector<std::string>& problems) {
     log_->push({severity::warning, describe_failed_lookup(problem), notice::lookup_failed});
 }
 
-// Creates a handle. The caller sets busy_, which makes close() wait, and this function clears it. From then on, close() may
-// return at any moment, and the sink and the scheduler may be destroyed.
+// Creates a handle. The caller must have set busy_, which makes close() wait. Once this function has cleared busy_, close()
+// may return at any moment, and the sink and the scheduler may be destroyed.
 result<void> c_session::start_handle() {
   set_up_library();
   auto made = std::make_unique<c_handle>();
@@ -317,10 +317,9 @@ void c_session::shut_down() {
 
 // ---- the first connection of a new session --------------------------------------------------------------------------
 //
-// The library waits for a silent server for 2/3 of the session timeout before it tries the next one. It has no separate
-// limit for the time in a listen queue or for the handshake. While there is no session to lose, a new handle that
-// starts with the next server is quicker. An existing session stays with its handle, which alone knows its watches and
-// its last zxid.
+// The library waits 2/3 of the session timeout for a silent server before it tries the next one, even during the handshake
+// or in a listen queue. If there is no session yet, it is quicker to replace the handle with one that starts at the next
+// server. The handle of an existing session is never replaced, because only that handle knows the watches and the last zxid.
 
 void c_session::arm_deadline() {
   if (options_.session_id != 0 || options_.handshake_timeout <= duration::zero()) return;

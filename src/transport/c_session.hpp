@@ -170,9 +170,9 @@ class c_session : public std::enable_shared_from_this<c_session> {
   std::uint64_t connection_ = 0;
   scheduler::timer deadline_ = 0;
   time_point started_;  // just before zookeeper_init
-  // When the current connection's handshake, or its latest answered request, was submitted. The next handshake certainly
-  // leaves after this time, so it serves as that handshake's `handshake_submitted`. The time of the library's disconnect
-  // event could be too late, because the library may have reconnected by then.
+  // When the latest answered request, or else the handshake, was submitted. The next handshake is certainly sent later, so
+  // this time is reported as its `handshake_submitted`, which must be a lower bound. The time of the library's disconnect
+  // event is no such bound, because the library may have reconnected by then.
   time_point touched_;
   std::vector<noted_reply> noted_;
   std::size_t outstanding_ = 0;  // the calls that the library has not completed, except auth requests

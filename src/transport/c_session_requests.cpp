@@ -11,9 +11,9 @@
 namespace zkr::transport {
 namespace {
 
-// Tracks the library's xid counter, to avoid a crash. The counter is shared by the process, runs from time() up to -2, and
-// then starts again. The library mistakes the reply with xid -4 for an auth reply. If it has no credentials, it then crashes
-// while it logs their scheme at the level INFO. This function therefore lowers the log level before the counter gets there.
+// Tracks the library's xid counter, to avoid a crash. This process-wide counter starts at time(), overflows, and restarts
+// after -2. The library mistakes the reply with xid -4 for an auth reply, and logs the auth scheme at the level INFO.
+// Without credentials, that log statement crashes. This function therefore lowers the log level `margin` requests earlier.
 // The margin allows for the requests that this function does not see.
 void count_request_number() noexcept {
   constexpr std::uint32_t margin = 1'000'000;
@@ -29,8 +29,8 @@ bool is_answer(errc code) noexcept {
          code != errc::runtime_inconsistency;
 }
 
-/// Converts the result of send(). `gate_is_closed` becomes connection_loss, which a waiting transaction gets if its
-/// connection ends before the multi_gate opens.
+/// Converts the result of send(). `gate_is_closed` becomes connection_loss, because a transaction that waits for the
+/// multi_gate fails only if its connection ends.
 errc code_of_send(int status) noexcept { return status == gate_is_closed ? errc::connection_loss : to_errc(status); }
 
 /// The limit for reads in flight that restore watches. It is low, so that the application's requests can pass between them.
@@ -109,8 +109,8 @@ errc c_session::submit(std::uint64_t id, const wire::request& of, watch_mode wat
     if (code != errc::ok) refuse(*call, code);
     if (--handle->users == 0) idle_.notify_all();
   }
-  // If the library has not taken the request, pump() sends the credentials that may have waited for it, or a read
-  // whose reply opens the multi_gate.
+  // Credentials may be waiting for the reply to this request, which will not come if the library has not taken it. pump()
+  // then sends those credentials. If the multi_gate is closed, pump() sends a read whose reply opens the gate.
   if (status != ZOK) pump();
   return code;
 }
@@ -478,8 +478,8 @@ void c_session::watch_again() {
     {
       const std::scoped_lock lock(mutex_);
       const bool others_first = leaving_ || left_ || pumping_ || !held_.empty();
-      // Until a new connection has had a reply, only one read restores a watch. The events of the watches that have fired
-      // during the disconnect arrive before that reply, and those watches then need no read.
+      // Until a new connection has had a reply, send only one of the reads that restore watches. Watches that have fired
+      // during the disconnect deliver their events before that reply, and then need no read.
       const auto most = flushed_ ? most_watched_again_at_once : 1;
       if (closing_ || over_ || !connected_ || others_first || watching_again_ >= most) return;
       next = watches_.next_forgotten();

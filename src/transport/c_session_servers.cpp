@@ -139,8 +139,8 @@ void c_session::change_servers() {
     const std::scoped_lock lock(mutex_);
     if (!addresses_changed_ || pumping_ || closing_ || over_ || !current_ || current_->zh == nullptr) return;
     if (connected_ && (!leaving_ || outstanding_ > 0 || !held_.empty())) return;
-    // After a reconnect, the library's own packets may still be partly sent. In that case, the reply to send_probe() calls
-    // this function again.
+    // After a reconnect, the library may be in the middle of sending its own packets (`flushed_` is false). The list then
+    // stays unchanged for now, and this function runs again when send_probe() gets its reply.
     if (!connected_ || flushed_) {
       list = connect_string(addresses_, 0);
       left_ = connected_;
@@ -156,11 +156,11 @@ void c_session::change_servers() {
     give(*call);
   }
   if (!list.empty()) {
-    // Disables the library's warnings, because one of them prints the server list while it is being freed. They stay
-    // disabled, because the I/O thread could otherwise be inside that warning at each later change.
+    // Disables the library's warnings, because one warning prints the server list while zoo_set_servers() frees that list. The
+    // warnings stay disabled. Otherwise, the I/O thread could already be printing that warning at the next change of the list.
     limit_log_level(ZOO_LOG_LEVEL_ERROR);
     handle->log.gate().begin_epoch();
-    // An unused address makes the library close its socket, if it has one, and treat the next list as a change.
+    // First set a dummy address. The library then closes its socket, if it has one, and treats the real list as entirely new.
     zoo_set_servers(zh, "127.255.255.254:1");
     zoo_set_servers(zh, list.c_str());
   }

@@ -60,7 +60,7 @@ void c_watches::removed(const watched_node& at) {
   if (found != all.end() && found->second.unwanted) all.erase(found);
 }
 
-// Data watches are forgotten first, because restoring one returns only a stat, whereas a child watch returns all names.
+// Data watches are forgotten first, because they are cheaper to restore. That read returns only a stat, not all child names.
 std::vector<watched_node> c_watches::to_forget() {
   std::vector<watched_node> all;
   std::size_t bytes = 0;

@@ -41,7 +41,7 @@ class c_watches {
   /// Marks every watch as needing a read that sets it again. A server may have throttled the setWatches request with which
   /// the library restores the watches, and the library ignores that reply.
   void doubt_all();
-  /// Starts the list of the watches that reads have to restore. Each connection starts a new list.
+  /// Rebuilds the list of the watches that reads have to restore. Call it for each new connection.
   void begin_again();
   [[nodiscard]] std::optional<watched_node> next_forgotten();
   void ask_later(watched_node at) { again_.push_back(std::move(at)); }

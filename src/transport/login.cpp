@@ -16,8 +16,8 @@ std::string quoted_directive(std::string_view text) {
 
 }  // namespace
 
-// A reply without an error does not prove success. Servers also send one if they have no SASL, or admit clients that
-// have failed.
+// A reply without an error does not prove success. A server also sends such a reply if it has no SASL support, or if it
+// admits clients whose authentication has failed.
 login::step login::take(errc code, std::optional<std::string_view> token) {
   const auto refused = [](std::string why) { return step{step::kind::refused, std::move(why)}; };
   if (expected_.empty() && (code != errc::ok || !token)) {  // before the server has seen the user or the password

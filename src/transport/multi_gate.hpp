@@ -6,10 +6,10 @@
 
 namespace zkr::transport {
 
-/// Keeps a handle of libzookeeper from becoming unrecoverable during zoo_amulti, which then frees invalid pointers.
+/// Keeps a libzookeeper handle from becoming unrecoverable during zoo_amulti, which would then free invalid pointers.
 ///
-/// Only two replies make a handle unrecoverable: that to a handshake, and that to credentials. Every event that can lead
-/// to one of them begins a new *epoch*, which waits for a running zoo_amulti and closes the gate:
+/// Only the reply to a handshake or to credentials can make a handle unrecoverable. Each event that can lead to such a reply
+/// begins a new *epoch*. begin_epoch() waits for a running zoo_amulti, and closes the gate. The events are:
 ///
 /// - The library logs an error. Its I/O thread does that before it closes a failed connection.
 /// - The transport gives the library credentials, or another list of servers.

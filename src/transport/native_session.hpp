@@ -22,13 +22,13 @@ struct session_environment {
   std::function<decltype(resolve_in_background)> start_lookups = resolve_in_background;
 };
 
-/// The I/O of one session, which `protocol`, `server_search` and `send_buffer` direct. It may outlive its transport
-/// while it closes.
+/// Performs the I/O of one session, while `protocol`, `server_search` and `send_buffer` make the decisions. A closing
+/// session may outlive its transport.
 ///
 /// Threads. Only the scheduler's thread opens, reads and closes connections, and calls the sink. Any thread may send requests.
 ///
-/// Locks. delivery_ is held around each call of the sink. mutex_ is never held during I/O or a call of the sink. The
-/// scheduler's thread may read link_ and the state of the connection in protocol_ without it, because no other thread changes them.
+/// Locks. delivery_ is held around each call of the sink. mutex_ is never held during I/O or a call of the sink. Only the
+/// scheduler's thread changes link_ and the connection state in protocol_, so that thread may read them without mutex_.
 class native_session final : public std::enable_shared_from_this<native_session> {
  public:
   native_session(const transport_options& options, sink& reports_to, session_environment here);

@@ -12,7 +12,7 @@ inline constexpr int info = 6;
 inline constexpr int debug = 7;
 }  // namespace severity
 
-/// An event of the search for a server that the tool acts on.
+/// An event during the search for a server. `zkr` reacts to these events.
 enum class notice : std::uint8_t {
   lookup_failed,        ///< The lookup of a host name has failed, and had not failed in this way just before.
   awaits_confirmation,  ///< The transport waits for a second server to resume a new session.

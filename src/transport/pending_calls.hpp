@@ -14,7 +14,7 @@ namespace zkr::transport {
 
 /// A request that libzookeeper has not completed yet. A completion's `data` points to it.
 ///
-/// The session's mutex guards it, except for `session`, through which a completion finds that mutex.
+/// The session's mutex guards all members except `session`, which a completion reads in order to find that mutex.
 struct pending_call {
   std::atomic<c_session*> session{nullptr};
   std::uint64_t ticket = 0;  ///< A serial number, or 0 if the entry is not in use.

@@ -76,7 +76,7 @@ errc check_acl(const acl_list& list) noexcept {
 
 errc check_node(std::string_view path) { return check_path(path) ? errc::ok : errc::invalid_path; }
 
-/// Whether the library sends a create as the type that was asked for: it derives the type from the flags.
+/// Whether the request's type matches its flags. The library ignores the type, and derives the opcode from the flags.
 bool has_matching_flags(const wire::create_request& of) noexcept {
   switch (of.type) {
     case wire::opcode::create:

@@ -126,9 +126,9 @@ resolver_answer ask_resolver(const std::string& host) {
   return answer;
 }
 
-/// Whether the fully qualified name under which the host was last found no longer exists. A lookup of the short name cannot
-/// show that if one of the DNS search domains always fails, because a deleted name then looks like a DNS outage. The client
-/// would keep the old address, which another ensemble may inherit.
+/// Whether the host's last known fully qualified name has been deleted from DNS. If one of the DNS search domains always
+/// fails, a lookup of the deleted short name looks like a DNS outage. Without this check, the client would then keep the old
+/// address, which another ensemble may inherit.
 bool was_deleted(const std::string& host) {
   const auto name = canonical_names::of_process().find(host);
   return name && means_unknown_name(ask_resolver(*name).failure);

@@ -8,8 +8,8 @@
 
 #include "zkrecipes/result.hpp"
 
-// Turns "zk1:2181,zk2,[::1]:2181" into numeric addresses. libzookeeper never gets a host name, because it would resolve
-// the name repeatedly, and a list of even length makes it skip every other server after a disconnect (ZOOKEEPER-2466).
+// Turns "zk1:2181,zk2,[::1]:2181" into numeric addresses. libzookeeper never gets a host name. It would resolve the name
+// repeatedly, and with an even number of addresses it would skip every other server after a disconnect (ZOOKEEPER-2466).
 namespace zkr::transport {
 
 inline constexpr std::uint16_t default_port = 2181;

@@ -23,8 +23,8 @@ class send_buffer {
   /// With more requests in flight than this, the scheduler's thread sends new requests in batches. That is cheaper than one
   /// system call per request.
   static constexpr std::size_t few_requests = 16;
-  /// The scheduler's thread also sends the requests if one thread submits more than `few_in_a_row` of them at intervals of
-  /// less than `in_a_row`.
+  /// Requests are also sent in batches if one thread submits more than `few_in_a_row` requests, each less than `in_a_row`
+  /// after the previous one.
   static constexpr int few_in_a_row = 4;
   static constexpr std::chrono::microseconds in_a_row{10};
   /// A request that a handler submits waits for the remaining handlers of the same batch, but at most for this long.
@@ -70,11 +70,11 @@ class send_buffer {
     return {.on_scheduler = arrange(trigger::scheduler)};
   }
 
-  /// An arranged flush is about to begin, so a later request needs a new one.
+  /// Records that the scheduled flush `which` is about to begin. A later request must schedule a new flush.
   void on_trigger(trigger which) noexcept { is_pending(which) = false; }
 
-  /// Records how many replies the latest read has had so far. Many requests are likely to follow many replies. This
-  /// function needs no lock.
+  /// Records how many replies the latest socket read has delivered so far. Many replies usually cause many new requests, so
+  /// those requests are sent in batches. This function needs no lock.
   void on_replies(std::size_t count) noexcept {
     had_many_replies_.store(count > few_requests, std::memory_order_relaxed);
   }
@@ -114,7 +114,7 @@ class send_buffer {
 
  private:
   [[nodiscard]] bool& is_pending(trigger which) noexcept { return pending_[static_cast<std::size_t>(which)]; }
-  /// Returns true unless such a flush is pending already.
+  /// Marks a flush with this trigger as pending. Returns false if such a flush was pending already.
   [[nodiscard]] bool arrange(trigger which) noexcept { return !std::exchange(is_pending(which), true); }
 
   std::string unsent_;

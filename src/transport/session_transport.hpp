@@ -19,7 +19,8 @@ class session_transport : public transport {
     if (session_->is_own_process()) {
       session_->abandon();
     } else {
-      // A forked child leaks the session. Its descriptors are the parent's too, and a thread of the parent may have held a lock.
+      // A forked child leaks the session on purpose. The parent shares the session's descriptors, and one of the parent's
+      // threads may have held a lock at the time of the fork.
       static_cast<void>(new (std::nothrow) std::shared_ptr<Session>(std::move(session_)));
     }
   }

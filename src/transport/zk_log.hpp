@@ -40,8 +40,8 @@ class log_queue {
 
   explicit log_queue(scheduler& clock) : clock_(clock) {}
 
-  /// Sets the callback for the first line after each take(). It must only post work, because the library's locks may be
-  /// held.
+  /// Sets a callback that runs when the first line arrives after each take(). The callback must only post work, because the
+  /// library's locks may be held.
   void on_first(unique_function<void()> notify);
   /// Any thread may call these, whatever locks it holds.
   void push(std::string_view line);
@@ -59,8 +59,8 @@ class log_queue {
   std::uint64_t dropped_ = 0;
 };
 
-/// The log callback of one handle. A process has 128 such callbacks. Further handles share one more, which drops their
-/// lines. An error of one of those handles closes the multi_gate of each of them.
+/// The log callback of one handle. A process has 128 such callbacks. All further handles share one extra callback, which
+/// drops their log lines. An error on any of those further handles closes the multi_gates of all of them.
 class log_channel {
  public:
   using function = void (*)(const char* line);

@@ -27,7 +27,7 @@ class attempts {
   /// @param longest  The time limit of an attempt if nothing is urgent.
   explicit attempts(duration longest) noexcept : longest_(longest) {}
 
-  /// Returns the time limit of an attempt by a client that holds a lock, and lost its connection `searched` ago.
+  /// Returns the time limit of a connection attempt by a lock holder. `searched` is the time since the connection was lost.
   [[nodiscard]] static duration limit_of_holder(duration searched, duration timeout) noexcept {
     return std::max(timeout / 20, searched / 3);
   }
@@ -35,7 +35,8 @@ class attempts {
   [[nodiscard]] static duration limit_of_slow_server(duration took, duration timeout) noexcept {
     return std::min(3 * took, timeout / 2);
   }
-  /// A lock holder waits as long for a SASL reply as for a lease renewal, because it cannot renew before it has authenticated.
+  /// Returns the deadline for a SASL reply. Only a lock holder has one, because it cannot renew its lease until it has
+  /// authenticated. The holder waits as long as for a lease renewal.
   [[nodiscard]] static time_point deadline_of_sasl_reply(time_point now, time_point lease_ends,
                                                          duration timeout) noexcept {
     return now < lease_ends ? now + timeout * 3 / 20 : no_deadline;
@@ -50,8 +51,8 @@ class attempts {
     last_loss_ = now;
   }
 
-  /// Gives four of five attempts a short time limit, for the next quarter of the session timeout. It is called after a stall
-  /// at an address that may be a load balancer, which may send further attempts to the same stalled server.
+  /// For the next quarter of the session timeout, gives four of five attempts a short time limit. This is for a stalled
+  /// server behind a possible load balancer, which may route further attempts to the same server.
   void begin_fast_retries(time_point now, duration timeout) noexcept {
     if (!retries_fast(now)) fast_attempts_ = 0;
     fast_retries_end_ = now + timeout / 4;

@@ -15,15 +15,15 @@ namespace zkr::transport {
 /// not know. See docs/design/connecting.md.
 class session_vote {
  public:
-  /// Keeps the attempts away from a server that has created a session which no other server has confirmed.
+  /// Makes connection attempts skip `creator` until the time `until`. No other server has confirmed the session it created.
   void avoid(const server_address& creator, time_point until) {
     avoided_ = creator;
     avoided_until_ = until;
   }
   [[nodiscard]] const std::optional<server_address>& avoided() const noexcept { return avoided_; }
-  /// Records that no majority has called the session expired yet. After three rounds of attempts, the client may return to
-  /// the server that created the session. Waiting longer may not help: if the servers use local sessions and one of three is
-  /// down, only one server denies the session, and no other can confirm it.
+  /// Records that no majority has called the session expired yet. After three rounds of attempts, the client stops avoiding
+  /// the server that created the session, because a majority may never form. For example, with local sessions and one of
+  /// three servers down, only one server can deny the session, and none can confirm it.
   void tied() noexcept {
     constexpr std::size_t most_rounds = 3;
     if (rounds_ >= most_rounds) avoided_until_ = time_point::min();

@@ -108,14 +108,14 @@ struct connect_reply {
 
 // ---- requests -------------------------------------------------------------------------------------------------------
 
-/// Types 1, 15, 19 and 21. In Apache's server, `type` determines the form of the reply, and `flags` what is created.
+/// Any of the four create requests. In Apache's server, `type` selects the form of the reply, and `flags` the kind of znode.
 struct create_request {
   opcode type = opcode::create2;
   std::string_view path;
   buffer data;
   acl_list acl;
   std::int32_t flags = 0;    ///< create_flags, as sent; not validated.
-  std::int64_t ttl_ms = -1;  ///< Type 21 only.
+  std::int64_t ttl_ms = -1;  ///< Only for createTTL.
 };
 struct remove_request {
   std::string_view path;
@@ -143,7 +143,7 @@ struct set_acl_request {
   acl_list acl;
   std::int32_t version = any_version;
 };
-/// Types 8 (names only) and 12 (names and stat).
+/// A getChildren (names only) or a getChildren2 (names and stat).
 struct get_children_request {
   opcode type = opcode::get_children2;
   std::string_view path;
@@ -163,7 +163,7 @@ struct reconfig_request {
   std::string_view new_members;
   std::int64_t config_id = -1;
 };
-/// Types 17 and 18; `kind`: 1 children, 2 data, 3 any, 4 persistent, 5 recursive.
+/// A checkWatches or removeWatches. `kind` is 1 for children, 2 for data, 3 for any, 4 for persistent and 5 for recursive.
 struct remove_watches_request {
   opcode type = opcode::remove_watches;
   std::string_view path;
@@ -174,7 +174,7 @@ struct auth_request {
   std::string_view scheme;
   std::string_view credentials;
 };
-/// Types 101 and 105; the last two lists belong to 105 only.
+/// A setWatches or setWatches2. Only setWatches2 has the two lists of persistent watches.
 struct set_watches_request {
   opcode type = opcode::set_watches;
   std::int64_t relative_zxid = 0;
@@ -219,7 +219,7 @@ using request =
 
 // ---- replies (the body after a header whose code is 0) --------------------------------------------------------------
 
-/// Type 1 has no stat.
+/// `stat` is unset in the reply to opcode::create.
 struct create_reply {
   std::string_view path;
   std::optional<stat_t> stat;
@@ -240,7 +240,7 @@ struct get_acl_reply {
   acl_list acl;
   stat_t stat;
 };
-/// Type 8 has no stat.
+/// `stat` is unset in the reply to opcode::get_children.
 struct get_children_reply {
   string_list children;
   std::optional<stat_t> stat;

@@ -30,7 +30,7 @@ class stream {
  public:
   using handler = unique_function<void()>;
 
-  /// The result of a read or write. No bytes without `over` means that the call would block.
+  /// The result of a read or write. If `bytes` is 0 and `over` is false, the call would have blocked.
   struct progress {
     std::size_t bytes = 0;
     bool over = false;  ///< The peer has closed the connection, or the connection has failed.
@@ -53,7 +53,7 @@ class stream {
   [[nodiscard]] virtual ending end_reason() const { return {}; }
   /// The subject of the peer's certificate, in the form that x509 ACLs use, or "" if there is none.
   [[nodiscard]] virtual std::string peer_subject() const { return {}; }
-  /// When the peer's chain expires, including its CA. It is also known if the chain was rejected. Unset without TLS.
+  /// The first certificate to expire in the peer's chain, including the CA, even if the chain was rejected. Unset without TLS.
   [[nodiscard]] virtual std::optional<certificate_expiry> peer_expiry() const { return std::nullopt; }
   /// When the chain that this end presents expires. Unset if there is none.
   [[nodiscard]] virtual std::optional<certificate_expiry> own_expiry() const { return std::nullopt; }

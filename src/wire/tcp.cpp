@@ -139,8 +139,8 @@ class tcp_stream final : public stream, public std::enable_shared_from_this<tcp_
     socket_.async_wait(what, std::move(when_open));
   }
 
-  // After one wait for writability, Asio stays subscribed to that event and would be woken for it after every read.
-  // Registering the socket again ends the subscription.
+  // After one wait for writability, Asio keeps polling the socket for that event, which causes a needless wakeup after every
+  // read. Registering the socket with Asio again stops that polling.
   void stop_polling_for_writes() {
     if (reading_ || problem_ != 0) return;
     const std::scoped_lock lock(writing_);

@@ -133,7 +133,7 @@ void cohort::on_given_back(const std::shared_ptr<tenure>& of, handler<void> done
   perform(std::move(next));
 }
 
-/// Called when the shared znode has lost the lock. The waiters queue for the lock again immediately, without waiting for the
+/// Called when the cohort's common znode has lost the lock. The waiters queue for the lock again immediately, without waiting for the
 /// current holder's release. That holder learns of the loss from its own held_lock.
 void cohort::on_lost(const std::shared_ptr<tenure>& of) {
   step next;

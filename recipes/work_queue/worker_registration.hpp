@@ -14,7 +14,7 @@
 // has a state table in PROTOCOL.md: worker_registration, claim_delivery, head_claims, waiting_worker and worker_machine.
 namespace zkr::recipes::tasks {
 
-/// Owns the worker's znode, and gives up the entries, assignments and claims that the worker does not use.
+/// Owns the worker's znode, and gives up the waiting-list entries, assignments and claims that the worker does not use.
 class worker_registration : public waiting_list_machine {
  protected:
   using waiting_list_machine::waiting_list_machine;

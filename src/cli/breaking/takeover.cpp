@@ -49,7 +49,7 @@ bool has_lock_pattern(std::string_view path) {
 }
 
 /// Returns the name pattern for an exclusive contender of the same recipe as `other`. All contenders of that recipe wait for
-/// it.
+/// a znode with this pattern.
 std::string_view exclusive_pattern_beside(std::string_view other) {
   if (has_election_pattern(other)) return recipes::latch_pattern;
   if (belongs_to_kazoo(other) && !has_lock_pattern(other)) return recipes::kazoo_lock_pattern;

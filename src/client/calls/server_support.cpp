@@ -41,8 +41,8 @@ constexpr std::size_t feature_index(wire::opcode type) noexcept {
   return number < feature_indexes.size() ? feature_indexes[number] : universal;
 }
 
-/// Returns how many connections must be lost with this request type in flight before the client sends the type alone as a test.
-/// If every supported Apache server has the type, the type is an unlikely cause, so the number is higher.
+/// Returns after how many lost connections the client suspects this request type, and tests it by sending such a request alone.
+/// The number is higher for a type that every supported Apache server implements, because that type is an unlikely cause.
 constexpr std::uint8_t suspicious_losses(std::size_t index) noexcept {
   return optional_requests[index].since > oldest_apache ? 1 : 2;
 }

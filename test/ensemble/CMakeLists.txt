@@ -65,7 +65,8 @@ if(TARGET zkr)
                                                    $<TARGET_FILE:zkr>)
   add_test(NAME ensemble.pause_chaos COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/pause_chaos.py"
                                              $<TARGET_FILE:zkr> $<TARGET_FILE:lock_holder>)
-  add_test(NAME ensemble.takeover_chaos COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/takeover_chaos.py"
+  # Only Debian's own Python has kazoo.
+  add_test(NAME ensemble.takeover_chaos COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/takeover_chaos.py"
                                                 $<TARGET_FILE:zkr>)
   set_tests_properties(
     ensemble.failover_chaos ensemble.kazoo_migration ensemble.pause_chaos ensemble.reservation_chaos ensemble.takeover_chaos

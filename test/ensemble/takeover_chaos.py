@@ -23,7 +23,6 @@ import time
 import failover_chaos
 from failover_chaos import OLDER_ZKR, PATH, candidate, print_diagnosis, violations, wait_until
 from held_leaderships import ZKR, ensemble, now_ns, run
-from kazoo.client import KazooClient
 from servers import CURATOR, JARS, java
 from tcp_proxy import proxy
 
@@ -145,6 +144,7 @@ class campaign(failover_chaos.election):
 
     def plant_fault(self):
         """Acts as a standby that does not wait."""
+        from kazoo.client import KazooClient  # The script must be able to skip itself without kazoo.
         with contextlib.closing(KazooClient(self.servers)) as client:
             client.start()
             leader = self.settle()

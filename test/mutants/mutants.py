@@ -53,24 +53,30 @@ def edits(mutant):
 
 
 def check(root):
+    """Returns the text of each file that has mutants, with their switches, or None if the list is wrong."""
     wrong = []
     names = [mutant["name"] for mutant in mutants()]
     wrong += [f"{name}: there are two of this name" for name in set(names) if names.count(name) > 1]
+    texts = {}
     for mutant in mutants():
         for key in ("protects", "breaks"):
             if not mutant.get(key):
                 wrong.append(f"{mutant['name']}: no `{key}`")
-        for file, code, becomes, _ in edits(mutant):
+        for file, code, becomes, statement in edits(mutant):
             text = (root / file).read_text(encoding="utf-8") if (root / file).exists() else ""
             times = text.count(code)
             if times != 1:
                 wrong.append(f"{mutant['name']}: its code stands {times} times in {file}, not once")
+            elif texts.setdefault(file, text).count(code) != 1:
+                wrong.append(f"{mutant['name']}: its code overlaps that of an earlier mutant")
             elif text.partition(code)[0].endswith((".", "->", "::")) or code.endswith(("||", "&&", "=", ",", "(")):
                 wrong.append(f"{mutant['name']}: its code is not a whole statement or expression, so its switch would not compile")
+            else:
+                texts[file] = texts[file].replace(code, switched(mutant["name"], code, becomes, statement))
             if code == becomes:
                 wrong.append(f"{mutant['name']}: it changes nothing")
     print("\n".join(wrong) or f"{len(names)} mutants")
-    return 1 if wrong else 0
+    return None if wrong else texts
 
 
 def switched(name, code, becomes, statement):
@@ -81,16 +87,9 @@ def switched(name, code, becomes, statement):
 
 def prepare(root, copy):
     """Only what has changed is written: a build is repeated in part only."""
-    if check(root) != 0:
+    texts = check(root)
+    if texts is None:
         return 1
-    texts = {}
-    for mutant in mutants():
-        for file, code, becomes, statement in edits(mutant):
-            text = texts.get(file) or (root / file).read_text(encoding="utf-8")
-            if text.count(code) != 1:
-                print(f"{mutant['name']}: another mutant stands in its place")
-                return 1
-            texts[file] = text.replace(code, switched(mutant["name"], code, becomes, statement))
     for file, text in texts.items():
         include = '#include "zkrecipes/mutated.hpp"\n'
         head = "#pragma once\n"
@@ -309,7 +308,7 @@ def run(copy, names, first):
 def main(arguments):
     match arguments:
         case ["check", root]:
-            return check(Path(root))
+            return 1 if check(Path(root)) is None else 0
         case ["prepare", root, copy]:
             return prepare(Path(root).resolve(), Path(copy).resolve())
         case ["run", copy, *names]:

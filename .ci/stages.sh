@@ -7,8 +7,12 @@ extended=(dev fuzz mutants system_zookeeper compare_release artifacts kafka long
 
 released=$(release_commit "$(last_release)")
 
+# Every file of the last release has passed clang-tidy, and so has every file of the commit that is named here. After a change that touches
+# most files, run scripts/tidy, and name the new commit. Otherwise clang-tidy adds a quarter of an hour to each run with empty caches.
+tidy_new_code() { scripts/tidy --since "$(git rev-list -1 --ignore-missing "$released" 4b0d77056d91ffb19ea88e840dad17f048e67a8d)"; }
+
 # wait_for [PID]: a stage runs in a subshell, which cannot use `wait` for the background jobs.
-wait_for() { [[ -z $1 ]] || tail --pid="$1" -f /dev/null; }
+wait_for() { [[ -z $1 ]] || tail --pid="$1" --sleep-interval=0.1 -f /dev/null; }
 
 # ---- for every change ----------------------------------------------------------------------------------------------
 
@@ -48,14 +52,17 @@ demo() {
 simulation() { scripts/simulate --coverage --seeds 9001-11500 && scripts/simulate --compat all --seeds 1-48; }
 package() { configure_and_build check && test/package/run build/check; }
 tests_asan() {
-  wait_for "$builds_pid"
+  wait_for "$asan_pid"
   scripts/test --all --preset asan-quick --strict
 }
-tests_tsan() { scripts/test --all --preset tsan-quick --strict; }
-# It has run beside the other stages; this is its verdict. Every file of the last release has passed clang-tidy.
+tests_tsan() {
+  wait_for "$tsan_pid"
+  scripts/test --all --preset tsan-quick --strict
+}
+# It has run beside the other stages; this is its verdict.
 tidy() {
   wait_for "$tidy_pid"
-  scripts/tidy --since "$released"
+  tidy_new_code
 }
 
 # ---- extended checks -----------------------------------------------------------------------------------------------

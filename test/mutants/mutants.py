@@ -52,6 +52,11 @@ def edits(mutant):
         yield one.get("file", mutant["file"]), code, one["becomes"].strip("\n"), statement
 
 
+def begins_midway(before, statement):
+    """Whether the code that follows the text `before` begins inside a name, a member access or, if it is a statement, an assignment."""
+    return bool(re.fullmatch(r"\w|\.", before[-1:])) or before.endswith(("->", "::")) or (statement and before.rstrip().endswith("="))
+
+
 def check(root):
     """Returns the text of each file that has mutants, with their switches, or None if the list is wrong."""
     wrong = []
@@ -69,7 +74,7 @@ def check(root):
                 wrong.append(f"{mutant['name']}: its code stands {times} times in {file}, not once")
             elif texts.setdefault(file, text).count(code) != 1:
                 wrong.append(f"{mutant['name']}: its code overlaps that of an earlier mutant")
-            elif text.partition(code)[0].endswith((".", "->", "::")) or code.endswith(("||", "&&", "=", ",", "(")):
+            elif begins_midway(text.partition(code)[0], statement) or code.endswith(("||", "&&", "=", ",", "(")):
                 wrong.append(f"{mutant['name']}: its code is not a whole statement or expression, so its switch would not compile")
             else:
                 texts[file] = texts[file].replace(code, switched(mutant["name"], code, becomes, statement))
@@ -91,7 +96,7 @@ def prepare(root, copy):
     if texts is None:
         return 1
     for file, text in texts.items():
-        include = '#include "zkrecipes/mutated.hpp"\n'
+        include = f'#include "{"../" * file.count("/")}include/zkrecipes/mutated.hpp"\n'
         head = "#pragma once\n"
         texts[file] = text.replace(head, head + include, 1) if head in text else include + text
     texts["include/zkrecipes/mutated.hpp"] = SWITCH

@@ -89,6 +89,28 @@ TEST_F(overtaking, never_lets_a_standby_lead_that_cannot_watch_its_znode) {
   EXPECT_EQ(leaders(), "c");
 }
 
+/// The standby stops at each step of becoming the next in line. Its listing and the watch on the leader can then be answered
+/// before it is overtaken, and the leader's deletion arrives before the read of its own znode fails.
+TEST(overtaken_standbys, that_cannot_watch_their_znodes_never_lead_from_a_stale_listing) {
+  for (duration delay{}; delay < 12ms; delay += 250us) {
+    failover_world at;
+    auto& first = at.join("f", std::nullopt);
+    auto& a = at.join("a", std::nullopt);
+    auto& b = at.connect("b", 0);
+    b.options.acl = {{perms::write, "world", "anyone"}};
+    at.join(b);
+    first.lead = {};
+    at.run(delay);
+    b.process.pause();
+    at.settle();
+    at.join("c", 1);
+    at.resign(a);
+    b.process.resume();
+    at.run(2s);
+    EXPECT_EQ(at.leaders(), "c");
+  }
+}
+
 /// The better candidate stops at each step of joining, and the one ahead of it may become the leader meanwhile.
 TEST(overtaking_candidates, never_delete_a_leader) {
   for (duration delay{}; delay < 12ms; delay += 250us) {

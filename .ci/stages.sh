@@ -8,7 +8,7 @@ extended=(dev fuzz mutants system_zookeeper compare_release artifacts kafka long
 released=$(release_commit "$(last_release)")
 
 # Every file of the last release has passed clang-tidy, and so has every file of the commit that is named here. After a change that touches
-# most files, run scripts/tidy, and name the new commit. Otherwise clang-tidy adds a quarter of an hour to each run with empty caches.
+# most files, run scripts/tidy, and name the new commit. Otherwise clang-tidy adds about ten minutes to each run with empty caches.
 tidy_new_code() { scripts/tidy --since "$(git rev-list -1 --ignore-missing "$released" 4b0d77056d91ffb19ea88e840dad17f048e67a8d)"; }
 
 # wait_for [PID]: a stage runs in a subshell, which cannot use `wait` for the background jobs.

@@ -96,6 +96,7 @@ def prepare(root, copy):
     if texts is None:
         return 1
     for file, text in texts.items():
+        # The path is relative, because the module zkr_zones does not search include/.
         include = f'#include "{"../" * file.count("/")}include/zkrecipes/mutated.hpp"\n'
         head = "#pragma once\n"
         texts[file] = text.replace(head, head + include, 1) if head in text else include + text

@@ -187,14 +187,14 @@ def check_installed(apache: bool = True, programs: str = "bench_load") -> None:
 
 
 @contextlib.contextmanager
-def bundled(data: str | None = None, more: str = "") -> Iterator[server]:
+def bundled(data: str | None = None, more: str = "", build: pathlib.Path = BUILD) -> Iterator[server]:
     """The bundled server; with a folder for its data it is durable. `more`: further lines of zoo.cfg."""
     port = free_port()
     settings = dict(line.split("=", 1) for line in (CONFIGURATION.format(port=port) + more).splitlines())
     del settings["admin.enableServer"]
     # A server with a zoo.cfg needs a data directory, so the settings become options.
     words = [BUNDLED_OPTIONS[key].format(value) for key, value in settings.items()] + ([f"--data={data}"] if data else [])
-    running = server("bundled", [BUILD / "zkr", "server", *words], port)
+    running = server("bundled", [build / "zkr", "server", *words], port)
     try:
         yield running
     finally:

@@ -88,8 +88,10 @@ def create_tree(port: int, root: str, tree: list[tuple[str, int]]) -> None:
 class Testbed(contextlib.ExitStack):
     """Starts each server when a case first needs it, and runs the programs of a build against it."""
 
-    def __init__(self) -> None:
+    def __init__(self, older: pathlib.Path) -> None:
+        """The bundled server is that of the `older` build, because a newer one may have limits that the older client exceeds."""
         super().__init__()
+        self.older = older
         self.started: dict[tuple[bool, bool], dict[int, int]] = {}
         self.copies = 0
 
@@ -99,7 +101,8 @@ class Testbed(contextlib.ExitStack):
         on_ensemble = case.operation in LOCKING
         if (on_ensemble, case.conf) not in self.started:
             more = f"tickTime={TICK_MS}\n4lw.commands.whitelist={'*' if case.conf else 'srvr'}\n"
-            port = self.enter_context(servers.apache(more=more, as_ensemble=True) if on_ensemble else servers.bundled(more=more)).port
+            server = servers.apache(more=more, as_ensemble=True) if on_ensemble else servers.bundled(more=more, build=self.older)
+            port = self.enter_context(server).port
             for tree in () if on_ensemble else TREES:
                 create_tree(port, f"/{tree}", TREES[tree])
             self.started[on_ensemble, case.conf] = {ms: self.enter_context(servers.proxy(port, ms * 1000)) if ms else port

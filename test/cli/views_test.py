@@ -71,7 +71,7 @@ class views_test(tool_test):
         observers = [self.start(tool, "elect", "/e", "--observe", env=self.env) for tool in (TOOL, OLDER)]
         readers = [self.start(tool, "config", "watch", "/c", env=self.env) for tool in (TOOL, OLDER)]
         candidates = {}
-        for priority, tool in enumerate((OLDER, TOOL, OLDER, TOOL)):
+        for priority, tool in enumerate((OLDER, OLDER, TOOL, TOOL)):  # An upgrade starts with the highest priority.
             candidates[priority] = self.start(tool, "elect", "/e", "--id", f"p{priority}", "--priority", str(priority), "--events", env=self.env)
             wait_until(lambda: candidates[0].events("granted") and self.zkr("ls", "/e").stdout.count(b"latch-") == len(candidates), "the candidate")
             subprocess.run([tool, "config", "set", "/c", f"k=v{priority}"], env=os.environ | self.env, check=True, capture_output=True)

@@ -8,7 +8,8 @@ failbacks. No two terms may overlap, and the fencing token must rise from term t
 ZKR_TEST_FAILOVER_SECONDS: play further rounds for this long (default: one round). ZKR_TEST_FAILOVER_SEED: the seed of the
 scenarios' choices (default: 1); the timing still differs between runs. It runs only with ZKR_TEST_APACHE=1.
 ZKR_TEST_FAILOVER_OLDER: the `zkr` of an earlier release that has handoffs. Half of the candidates and of the handoffs then use it,
-and each round also kills and restarts a server.
+and each round also kills and restarts a server. A candidate of 0.8.0 cannot overtake newer ones. So, as the changelog advises, the best
+candidate and the successor of a handoff that has to succeed always run the new release.
 """
 
 import collections
@@ -128,9 +129,10 @@ class election:
         self.uses[role] += 1
         return OLDER_ZKR if OLDER_ZKR and self.uses[role] % 2 == 0 else ZKR
 
-    def start(self, name):
+    def start(self, name, upgraded=False):
         if name in PRIORITIES:
-            command = [self.next_zkr("candidate"), "--servers", self.servers, "--session-timeout", f"{SESSION_MS}ms", "elect", PATH,
+            tool = ZKR if upgraded or name == "best" else self.next_zkr("candidate")
+            command = [tool, "--servers", self.servers, "--session-timeout", f"{SESSION_MS}ms", "elect", PATH,
                        "--id", name, "--events", "--priority", str(PRIORITIES[name]), "--failback", "300ms",
                        "--check", f"test ! -e '{self.sick_file(name)}'", "--check-interval", "100ms", "--check-failures", "2",
                        *(["--restart", "--", "sleep", "100000"] if name in WITH_COMMAND else [])]
@@ -240,6 +242,10 @@ class scenarios:
 
     def play_handoff(self, _):
         successor = self.election.running[self.random.choice(("good", "equal", "worst"))]
+        if successor.process.args[0] == OLDER_ZKR:
+            self.end(successor, signal.SIGTERM)
+            successor = self.election.start(successor.name, upgraded=True)
+            self.election.settle()
         began = now_ns()
         request = self.election.hand_off(successor.name)
         problem = request.communicate(timeout=PATIENCE_S)[1]

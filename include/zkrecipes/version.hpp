@@ -6,7 +6,7 @@
 /// The major version. CMakeLists.txt reads the version from this file, and scripts/release updates it.
 #define ZKRECIPES_VERSION_MAJOR 0
 /// The minor version.
-#define ZKRECIPES_VERSION_MINOR 8
+#define ZKRECIPES_VERSION_MINOR 9
 /// The patch version.
 #define ZKRECIPES_VERSION_PATCH 0
 

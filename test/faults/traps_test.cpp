@@ -109,15 +109,15 @@ TEST_F(traps, localhost_of_both_families) {
     auto zk = connect({.hosts = "localhost:" + port});
     expect_to_be_found_again(zk);
   }
+  // The dead addresses have port 1, because another test's server may have the same random port in the other family.
   {
-    auto zk = connect({.hosts = "[::1]:" + port + ",127.0.0.1:" + port});
+    auto zk = connect({.hosts = "[::1]:1,127.0.0.1:" + port});
     expect_to_be_found_again(zk);
   }
   auto other = server::start({.address = "::1", .tick_time = 100ms});
   if (!other) GTEST_SKIP() << "no IPv6 here: " << other.error().message();
   zookeeper = *std::move(other);
-  auto zk = connect(
-      {.hosts = "127.0.0.1:" + std::to_string(zookeeper.port()) + ",[::1]:" + std::to_string(zookeeper.port())});
+  auto zk = connect({.hosts = "127.0.0.1:1,[::1]:" + std::to_string(zookeeper.port())});
   expect_to_be_found_again(zk);
 }
 

@@ -38,6 +38,8 @@ if(TARGET zkr)
   foreach(class IN ITEMS bundled on_keeper on_apache)
     add_python_test(acl_option.${class} acl_option_test.py $<TARGET_FILE:zkr> ${class})
   endforeach()
+  # Each of its cases starts an Apache server.
+  set_tests_properties(cli.acl_option.on_apache PROPERTIES TIMEOUT 600 PROCESSORS 2)
   if(TARGET zkr_tls)
     foreach(class IN ITEMS files servers)
       add_python_test(ensemble_config.${class} ensemble_config_test.py $<TARGET_FILE:zkr> ${class})

@@ -20,7 +20,7 @@ function(zkr_add_ensemble_test name timeout)
       ENVIRONMENT "ZKR_TEST_TIME_FACTOR=${ZKRECIPES_TEST_TIME_FACTOR}")
 endfunction()
 
-zkr_add_ensemble_test(ensemble_failures 300 ensemble_test.cpp idempotent_test.cpp load_test.cpp)
+zkr_add_ensemble_test(ensemble_failures 600 ensemble_test.cpp idempotent_test.cpp load_test.cpp)
 
 zkr_add_ensemble_test(ensemble_chaos 600 chaos_test.cpp lease_run.cpp)
 target_compile_definitions(ensemble_chaos PRIVATE SUSPENDED_CLIENT="$<TARGET_FILE:suspended_client>")

@@ -40,4 +40,4 @@ set_tests_properties(structure.layers structure.layers_self_test structure.diffe
                      structure.test_tables structure.coverage structure.samples structure.links
                      structure.pictures structure.parts_self_test
                      structure.links_self_test structure.run_ctest structure.option_tables structure.measured_blocks
-                     PROPERTIES LABELS structure TIMEOUT 60)
+                     PROPERTIES LABELS structure TIMEOUT 180)

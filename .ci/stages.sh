@@ -2,14 +2,13 @@
 # The stages of .ci/run. test/stages.md describes them.
 # shellcheck disable=SC2034,SC2154  # .ci/run shares these variables
 
-ordinary=(lint docs tests demo simulation package tests_asan tests_tsan tidy)
+ordinary=(lint docs models tests demo simulation package tests_asan tests_tsan tidy)
 extended=(dev fuzz mutants system_zookeeper compare_release artifacts kafka long_simulation long_chaos full_asan full_tsan toolchains bare)
 
 released=$(release_commit "$(last_release)")
 
-# Every file of the last release has passed clang-tidy, and so has every file of the commit that is named here. After a change that touches
-# most files, run scripts/tidy, and name the new commit. Otherwise clang-tidy adds about ten minutes to each run with empty caches.
-tidy_new_code() { scripts/tidy --since "$(git rev-list -1 --ignore-missing "$released" 4b0d77056d91ffb19ea88e840dad17f048e67a8d)"; }
+# Every file of the last release has passed clang-tidy.
+tidy_new_code() { scripts/tidy --since "$released"; }
 
 # wait_for [PID]: a stage runs in a subshell, which cannot use `wait` for the background jobs.
 wait_for() { [[ -z $1 ]] || tail --pid="$1" --sleep-interval=0.1 -f /dev/null; }
@@ -42,6 +41,8 @@ lint_compose() {
 
 # Builds the site, which fails for an undocumented name or a broken link, then tests those checks and the search.
 docs() { scripts/docs && /usr/bin/python3 -B test/docs/site_test.py build/docs/html; }
+# The models do not depend on the product's code, and those of the last release have passed.
+models() { git diff --quiet "$released" -- test/models/'*'.{pml,py,toml} || test/models/check_models.py; }
 with_apache() { scripts/test --apache --strict --twice --preset check "$@"; }
 # With ZKR_TEST_STATES, the exhaustive search completes its small cases.
 tests() { ZKR_TEST_STATES=10000 ZKR_TEST_BOOTS=2 ZKR_TEST_CHAOS_RUNS=1 ZKR_TEST_REQUESTS=50000 with_apache --all; }

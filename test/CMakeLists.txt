@@ -50,7 +50,6 @@ add_subdirectory(support)
 # These checks only read the source tree, so a sanitizer build would learn nothing new from them.
 if(NOT ZKRECIPES_SANITIZE)
   add_subdirectory(structure)
-  add_subdirectory(models)
 endif()
 add_subdirectory(unit)
 add_subdirectory(sim)

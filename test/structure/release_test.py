@@ -9,7 +9,7 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-ORDINARY = "lint docs tests demo simulation package tests_asan tests_tsan tidy".split()
+ORDINARY = "lint docs models tests demo simulation package tests_asan tests_tsan tidy".split()
 FEATURE_RELEASE = ["artifacts", "keep", *ORDINARY]
 # A test changes what a stage or a program does with the environment variable ON_name.
 STAGES = '''
@@ -78,7 +78,7 @@ class releasing(unittest.TestCase):
     def test_a_failed_release_has_no_tag_and_starts_again(self):
         self.assertEqual(self.stages(passes=False, ON_artifacts="false"), ["artifacts"])
         self.assertEqual(self.stages(passes=False, ON_keep="echo half >test/compatibility/metrics.txt; false"), ["artifacts", "keep"])
-        self.assertEqual(self.stages(passes=False, ON_demo="kill $$"), FEATURE_RELEASE[:6])
+        self.assertEqual(self.stages(passes=False, ON_demo="kill $$"), FEATURE_RELEASE[:7])
         self.assertEqual(self.stages(passes=False, ON_keep="false"), ["artifacts", "keep"])
         self.assertEqual(self.stages(passes=False, ON_demo="false"), FEATURE_RELEASE)
         self.assertEqual(self.output("git", "tag"), "")
@@ -113,7 +113,7 @@ class releasing(unittest.TestCase):
 
     def test_the_long_checks_run_only_on_request(self):
         self.assertEqual(self.stages(".ci/run", passes=False, ON_docs="false", ON_tests="echo 5 passed, 0 failed"), ORDINARY)
-        self.assertTrue(self.printed.endswith("\n12 passed, 1 failed\n"), self.printed)
+        self.assertTrue(self.printed.endswith("\n13 passed, 1 failed\n"), self.printed)
         self.assertEqual(self.stages(".ci/run fuzz lint"), ["fuzz", "lint"])
         for arguments in "fuzz nothing", "--extended fuzz", "--full":
             self.assertEqual(self.stages(f".ci/run {arguments}", passes=False), [])

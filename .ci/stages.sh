@@ -42,7 +42,13 @@ lint_compose() {
 # Builds the site, which fails for an undocumented name or a broken link, then tests those checks and the search.
 docs() { scripts/docs && /usr/bin/python3 -B test/docs/site_test.py build/docs/html; }
 # The models do not depend on the product's code, and those of the last release have passed.
-models() { git diff --quiet "$released" -- test/models/'*'.{pml,py,toml} || test/models/check_models.py; }
+models() {
+  if git diff --quiet "$released" -- test/models/'*'.{pml,py,toml}; then
+    printf '%s\n' 'Spin did not run, because no model has changed since the last release.' '0 passed, 0 failed'
+  else
+    test/models/check_models.py
+  fi
+}
 with_apache() { scripts/test --apache --strict --twice --preset check "$@"; }
 # With ZKR_TEST_STATES, the exhaustive search completes its small cases.
 tests() { ZKR_TEST_STATES=10000 ZKR_TEST_BOOTS=2 ZKR_TEST_CHAOS_RUNS=1 ZKR_TEST_REQUESTS=50000 with_apache --all; }

@@ -8,9 +8,9 @@
 
 namespace zkr {
 
-/// A ZooKeeper client. It has one session at a time, and by default opens a new one when the session expires.
+/// A ZooKeeper client: open it with connect(), and then call get(), set(), create() or another of its zkr::operations.
 ///
-/// Create a client with connect(). It inherits create, get, set and the other znode operations from zkr::operations. A
+/// It has one session at a time, and by default opens a new one when the session expires. A
 /// client can be moved but not copied, and its destructor closes it. See docs/client/client.md for an introduction.
 ///
 /// @par Thread safety

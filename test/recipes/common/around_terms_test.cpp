@@ -253,6 +253,14 @@ TEST_F(requests_of_runs, that_the_function_itself_keeps_cost_the_grace_but_no_ch
   EXPECT_EQ(zk.get("/g/checkpoints/0").value().data, "last");
 }
 
+TEST_F(requests_of_runs, that_hang_are_told_but_do_not_undo_a_finished_task) {
+  work_queue queue(zk, {.path = "/q"});
+  ASSERT_TRUE(queue.put("task"));
+  EXPECT_EQ(code_of(queue.run(work(), until_stop)), errc::cancelled);
+  EXPECT_TRUE(request->lost().stop_requested());
+  EXPECT_EQ(queue.status().value().stored, 0U);
+}
+
 TEST_F(requests_of_runs, end_at_once_if_the_function_resigns) {
   const auto term = [&](leadership& lead) {
     admit(lead);

@@ -56,7 +56,11 @@ struct primary_and_standby {
     return world.now() - began;
   }
   void expect_overrun_after(duration limit) {
+    EXPECT_LT(std::chrono::abs(request->remaining() - limit), 50ms);
+    bool was_told_in_time = false;
+    const std::stop_callback abort(request->lost(), [&] { was_told_in_time = !successor.held(); });
     const auto waited = until_successor();
+    EXPECT_TRUE(was_told_in_time);
     EXPECT_GT(waited, limit - 50ms);
     EXPECT_LT(waited, limit + 50ms);
     EXPECT_THAT(reports->codes, ElementsAre(errc::timed_out));
@@ -87,8 +91,9 @@ TEST(open_requests, finish_under_their_leadership_before_the_successor_begins) {
     write.only_while(*at.request).create("/written");
     EXPECT_TRUE(wait_for<std::vector<transaction_result>>(
         at.world, [&](auto done) { at.zk.async_commit(write, std::move(done)); }));
-    at.request.reset();
+    const auto lost = std::exchange(at.request, nullptr)->lost();
     EXPECT_LT(at.until_successor(), 50ms);
+    EXPECT_FALSE(lost.stop_requested());
     EXPECT_THAT(at.reports->codes, IsEmpty());
   }
 }

@@ -28,6 +28,7 @@ def table(pages: Pages) -> str:
          timeout],
         ["replace it quickly, on the same servers",
          *(rounded(row("host-failure-takeover", title)["failover"], SECONDS) for title in ("`takeover_after` 2 s", "Curator, session timeout 4 s")),
-         "[`takeover_after`](docs/operating/failover.md#replace-a-failed-host-in-2-seconds) is 2 s. Curator has the shortest session timeout that the servers allow."],
+         "[`takeover_after`](docs/operating/failover.md#replace-a-failed-host-in-2-seconds) is 2 s, and the ZooKeeper leader survives. "
+         "Curator has the shortest session timeout that the servers allow."],
         ["acquire and release a free lock", *both("distance", "acquire and release, uncontended", MICROSECONDS), network],
         ["pass a lock on among 16 contenders", *both("distance", "lock handoff, 16 contenders", MICROSECONDS), network]])

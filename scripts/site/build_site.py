@@ -1,8 +1,8 @@
 """Builds the documentation site. Usage: build_site.py PROJECT_ROOT OUTPUT_DIRECTORY (scripts/docs calls it).
 
 Doxygen generates the API reference and the navigation, and an empty page for each page of the manual. The manual's Markdown is
-then rendered into those pages, because Doxygen's own Markdown dialect differs from GitHub's. Doxygen does not know the pages for
-contributors, so they are not in the sidebar. Each of them is a copy of the empty page that lists them.
+then rendered into those pages, because Doxygen's own Markdown dialect differs from GitHub's. Doxygen does not know the search,
+the contents and the pages for contributors, so that they stay out of the manual's sidebar. Each is a copy of an empty page.
 
 Prints one line for each problem, and exits with status 1 if there is any.
 """
@@ -23,6 +23,7 @@ import search_data
 
 HERE = Path(__file__).resolve().parent
 PLACEHOLDER = "<!-- page content -->"
+API_TITLE = "API reference"
 SEARCH_PAGE = """<div id="search-results"><noscript>The search needs JavaScript.</noscript></div>
 <script src="lunr.js"></script><script src="search-data.js"></script><script src="search.js"></script>"""
 
@@ -38,29 +39,32 @@ def empty_page(name: str, title: str, children: list[str]) -> str:
 
 
 def outline(book: manual.Manual) -> str:
-    others = {"contents": "Contents", "search": "Search", "contributors": navigation.CONTRIBUTORS, "api": "API reference"}
-    pages = [empty_page("index", book.start.title, [*(group.name for group in book.groups), *others])]
+    pages = [empty_page("index", book.start.title, [*(group.name for group in book.groups), "api"])]
     for group in (group for top in book.groups for group in top.with_nested()):
         pages.append(empty_page(group.name, group.title, [*(page.name for page in group.pages), *(nested.name for nested in group.groups)]))
         pages += [empty_page(page.name, page.title, []) for page in group.pages]
-    return "".join([*pages, *(empty_page(name, title, []) for name, title in others.items())])
+    return "".join([*pages, empty_page("api", API_TITLE, [])])
 
 
 def listed(groups: list[manual.Group]) -> str:
     return "".join(f"<h2>{escape(group.title)}</h2>{group.contents()}" for group in groups)
 
 
-def add_empty_contributor_pages(html: Path, book: manual.Manual) -> None:
-    empty = (html / "contributors.html").read_text("utf-8")
-    for page in (page for group in book.contributor_groups for page in group.pages):
-        (html / page.url).write_text(empty.replace(navigation.CONTRIBUTORS, escape(page.title)), "utf-8")
+def add_unlisted_pages(html: Path, book: manual.Manual) -> None:
+    empty = (html / "api.html").read_text("utf-8")
+    for_contributors = {page.url: page.title for group in book.contributor_groups for page in group.pages}
+    by_sidebar_entry = {"index.html": {"contents.html": "Contents", "search.html": "Search"},
+                        "contributors.html": {"contributors.html": navigation.CONTRIBUTORS} | for_contributors}
+    for selected, titles in by_sidebar_entry.items():
+        for url, title in titles.items():
+            (html / url).write_text(empty.replace("api.html", selected).replace(API_TITLE, escape(title)), "utf-8")
 
 
 def all_contents(book: manual.Manual) -> str:
     """Lists the users' pages. It replaces the navigation on a screen that is too narrow for the sidebar."""
     reference = {"api": "Overview", "annotated": "Classes", "namespaces": "Namespaces", "files": "Headers"}
     items = "".join(f'<li><a href="{name}.html">{title}</a></li>' for name, title in reference.items())
-    return f'{listed(book.groups)}<h2>API reference</h2><ul>{items}</ul><p><a href="contributors.html">{navigation.CONTRIBUTORS}</a></p>'
+    return f'{listed(book.groups)}<h2>{API_TITLE}</h2><ul>{items}</ul><p><a href="contributors.html">{navigation.CONTRIBUTORS}</a></p>'
 
 
 def release_of(root: Path) -> str:
@@ -96,7 +100,7 @@ def build(root: Path, output: Path) -> list[str]:
     (output / "pages.dox").write_text(outline(book), "utf-8")
     problems = run_doxygen(root, output)
     reference = api.Reference(output / "xml")
-    add_empty_contributor_pages(html, book)
+    add_unlisted_pages(html, book)
 
     contents = {"search": SEARCH_PAGE, "api": book.link_page_names(reference.overview(), "the API overview")}
     contents |= {"contents": all_contents(book), "contributors": listed(book.contributor_groups)}

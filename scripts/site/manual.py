@@ -37,9 +37,7 @@ MARKDOWN = MarkdownIt("commonmark", {"highlight": highlighted}).enable(["table",
 
 
 def plain_text(token: Token) -> str:
-    if token.type == "inline":
-        return "".join(" " if child.type == "softbreak" else child.content for child in token.children or [])
-    return token.content if token.type in ("fence", "code_block") else ""
+    return "".join(" " if child.type == "softbreak" else child.content for child in token.children or [])
 
 
 def identifier(text: str) -> str:
@@ -51,6 +49,7 @@ class Section:
     heading: str
     anchor: str
     text: str = ""
+    code: str = ""
     level: int = 0  # 2 for a `##` heading
 
 
@@ -145,6 +144,8 @@ def read_page(root: Path, path: str) -> Page:
                 page.sections.append(Section(plain_text(token), page.sections[-1].anchor))
         elif token.type in ("th_close", "td_close"):
             page.sections[-1].text += "· "  # separates the cells in an excerpt
+        elif token.type in ("fence", "code_block"):
+            page.sections[-1].code += token.content
         elif index > 0 and page.tokens[index - 1].type != "heading_open" and (words := plain_text(token)):
             page.sections[-1].text += words + " "
     page.title = page.title or path
@@ -265,5 +266,7 @@ class Manual:
         for path in self.images:
             (html / path).parent.mkdir(parents=True, exist_ok=True)
             shutil.copyfile(self.root / path, html / path)
-        styles = HtmlFormatter(style="friendly").get_token_style_defs(".manual pre")
+        styles = []
+        for scheme, style in {"light": "friendly", "dark": "github-dark"}.items():
+            styles += [f"@media (prefers-color-scheme: {scheme}) {{", *HtmlFormatter(style=style).get_token_style_defs(".manual pre"), "}"]
         (html / "highlight.css").write_text("\n".join(styles), "utf-8")

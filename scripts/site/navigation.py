@@ -25,6 +25,8 @@ OTHER_FILES = "Other files"  # This last group for contributors takes the remain
 
 # The weight in search results of the users' pages. The first pattern that matches applies, and the search leaves out all other pages.
 SEARCH_WEIGHTS = {"docs/client/*": 1.3, "docs/operating/*": 1.2, "docs/tool/*": 0.9, INDEX: 0.3, "docs/*": 1.0, "README.md": 1.0, "*.md": 0.3}
+# Queries that find a page first, although its title has other words.
+SEARCH_SYNONYMS = {"docs/recipes/mutex.md": "lock, distributed lock", "docs/recipes/sharing.md": "python", "docs/getting_started/choosing.md": "mac"}
 
 # (title, introduction, patterns below include/zkrecipes). A header belongs to the longest pattern that matches it.
 HEADER_GROUPS = [

@@ -49,6 +49,7 @@ function search(index, entries, query) {
 
   const phrase = ` ${words.map(stemOf).join(" ")} `;
   const hasPhrase = (text) => words.length > 1 && ` ${wordsOf(text).map(stemOf).join(" ")} `.includes(phrase);
+  const isQuery = (text) => wordsOf(text).map(stemOf).join() === required.map(stemOf).join();
   const wanted = query.trim().replace(/\(\)$/, "");
   const ranked = found.map(({ entry, score }) => {
     if (hasPhrase(entry.heading)) score *= 2;
@@ -56,6 +57,7 @@ function search(index, entries, query) {
     if (!entry.heading && entry.page.toLowerCase() === wanted.toLowerCase()) score *= 3;
     // A term's definition comes before the sections that only use the term.
     if (entry.heading.toLowerCase() === wanted.toLowerCase()) score *= entry.page === "Glossary" ? 3 : 1.2;
+    if (entry.synonyms?.split(",").some(isQuery)) score = 1e6;
     // A query that is spelled like an identifier asks for that name.
     if (/_|::|\.hpp/.test(wanted) && ["::", "/"].some((before) => (before + entry.name).endsWith(before + wanted))) {
       score = 1e6 - entry.name.length;
@@ -78,14 +80,17 @@ function element(tag, properties, ...children) {
   return made;
 }
 
-// Returns the words around the first match in the text, with the matches highlighted.
+// Returns the words around the first match, with the matches highlighted. It shows a line of code only if the prose has no match.
 function excerpt(text, query) {
   const stems = new Set(wordsOf(query).filter((word) => !STOP_WORDS.has(word)).map(stemOf));
   const matches = (word) => termsOf(word).some((term) => stems.has(stemOf(term)));
-  const words = text.split(" ");
+  const lines = text.split("\n");
+  const line = Math.max(0, lines.findIndex(matches));
+  const words = lines[line].split(" ");
   const from = Math.max(0, words.findIndex(matches) - 10);
   const shown = (from > 0 ? "… " : "") + words.slice(from, from + 40).join(" ") + (from + 40 < words.length ? " …" : "");
-  return element("p", {}, ...shown.split(/(\w+)/).map((part) => (matches(part) ? element("mark", {}, part) : part)));
+  return element("p", { className: line > 0 ? "code" : "" },
+                 ...shown.split(/(\w+)/).map((part) => (matches(part) ? element("mark", {}, part) : part)));
 }
 
 function showResults() {

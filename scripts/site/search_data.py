@@ -10,7 +10,7 @@ import api
 import manual
 import navigation
 
-FIELD_WEIGHTS = {"heading": 4, "page": 2, "name": 3, "text": 1}
+FIELD_WEIGHTS = {"heading": 4, "page": 2, "name": 3, "synonyms": 2, "text": 1}
 # The parameters of the ranking function BM25. B is low, so that a section does not win merely because it is short.
 K1, B = 1.2, 0.3
 API_WEIGHT = 0.4
@@ -27,7 +27,7 @@ def index_of(entries: list[dict[str, str]], weights: list[float]) -> dict[str, d
     """Maps each word to the numbers of the entries that contain it, each with a score that does not yet consider how rare the word is."""
     index: dict[str, dict[int, float]] = {}
     for field, field_weight in FIELD_WEIGHTS.items():
-        texts = [terms_of(entry[field]) for entry in entries]
+        texts = [terms_of(entry.get(field, "")) for entry in entries]
         average = sum(map(len, texts)) / sum(map(bool, texts))
         for number, terms in enumerate(texts):
             for term, count in Counter(terms).items():
@@ -45,9 +45,13 @@ def write(file: Path, book: manual.Manual, reference: api.Reference) -> None:
     for kind, page in pages:
         weight = next((weight for pattern, weight in navigation.SEARCH_WEIGHTS.items() if fnmatchcase(page.path, pattern)), 0)
         for section in page.sections:
-            if weight and (section.text or not section.heading):
+            if weight and (section.text or section.code or not section.heading):
+                # The first line is the prose, and the others are the code.
+                text = "\n".join(" ".join(line.split()).strip("· ") for line in [section.text, *section.code.splitlines()])
                 entries.append({"url": f"{page.url}#{section.anchor}".rstrip("#"), "page": page.title, "heading": section.heading,
-                                "name": "", "kind": kind, "text": " ".join(section.text.split()).strip("· ")})
+                                "name": "", "kind": kind, "text": text})
+                if not section.heading and page.path in navigation.SEARCH_SYNONYMS:
+                    entries[-1]["synonyms"] = navigation.SEARCH_SYNONYMS[page.path]
                 weights.append(weight)
     overloads = set()
     for name in reference.names:

@@ -14,20 +14,28 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 
-# Runs the site's own scripts as a browser would, and prints the URLs that each query finds.
-SEARCH = """
-const [site, ...queries] = process.argv.slice(1);
+# Runs the site's own scripts as a browser would, and prints the value of an expression.
+SCRIPTS = """
+const [site, expression, ...queries] = process.argv.slice(1);
 const context = require("vm").createContext({queries});
 const run = (code) => require("vm").runInContext(code, context);
 for (const file of ["lunr.js", "search-data.js", "search.js"]) run(require("fs").readFileSync(`${site}/${file}`, "utf8"));
 run("lunr.Builder = lunr.Index = undefined");  // A search must not build an index.
-console.log(run(`JSON.stringify(queries.map((query) => search(SEARCH_INDEX, SEARCH_ENTRIES, query).map((entry) => entry.url)))`));
+console.log(run(`JSON.stringify(${expression})`));
 """
 
 
-def search(site, *queries):
-    printed = subprocess.run(["node", "-e", SEARCH, site, *queries], capture_output=True, text=True, check=True).stdout
+def run_scripts(site: str | Path, expression: str, *queries: str) -> dict:
+    printed = subprocess.run(["node", "-e", SCRIPTS, site, expression, *queries], capture_output=True, text=True, check=True).stdout
     return dict(zip(queries, json.loads(printed)))
+
+
+def search(site, *queries):
+    return run_scripts(site, "queries.map((query) => search(SEARCH_INDEX, SEARCH_ENTRIES, query).map((entry) => entry.url))", *queries)
+
+
+def read(name: str) -> str:
+    return (Path(search_test.site) / name).read_text("utf-8")
 
 
 def sidebar(site):
@@ -70,6 +78,16 @@ class search_test(unittest.TestCase):
                 best = next(page for page in pages if page != "docs_reference_glossary" or page in expected[query])
                 self.assertIn(best, expected[query])
 
+    def test_lock_finds_the_mutex_first(self) -> None:
+        for query, urls in search(self.site, "lock", "distributed lock", "Distributed locks").items():
+            with self.subTest(query):
+                self.assertEqual(urls[0], "docs_recipes_mutex.html")
+
+    def test_an_excerpt_shows_code_only_if_the_prose_has_no_match(self) -> None:
+        self.assertEqual(run_scripts(self.site, r'''(element = (tag, properties, ...parts) => parts.join(""),
+            queries.map((query) => excerpt("Take the lock.\nlock.go_on();\nlock.release();", query)))''', "lock", "release"),
+                         {"lock": "Take the lock.", "release": "lock.release();"})
+
     def test_a_query_without_matches_finds_nothing(self):
         self.assertEqual(list(search(self.site, "xyzzyplugh", "", "*:^~+").values()), [[], [], []])
 
@@ -91,6 +109,29 @@ class audience_test(unittest.TestCase):
 
     def test_no_page_lists_a_public_header(self):
         self.assertEqual(list(Path(search_test.site).glob("include_*_hpp.html")), [])
+
+
+class reference_test(unittest.TestCase):
+    def test_it_follows_the_manual_in_the_sidebar(self) -> None:
+        self.assertEqual(re.findall(r'\[ "([^"]+)", "', read("navtreedata.js"))[-6:],
+                         ["The project", "API reference", "Classes", "Namespaces", "Headers", "For contributors"])
+
+    def test_the_list_of_classes_opens_with_those_of_zkr_but_without_the_kit(self) -> None:
+        shown = "".join(row for row in read("annotated.html").splitlines() if row.startswith("<tr") and "display:none" not in row)
+        self.assertIn('href="classzkr_1_1client.html" target', shown)
+        self.assertNotIn('href="structzkr_1_1recipes_1_1cancel.html" target', shown)
+
+    def test_the_page_of_the_client_begins_with_links_to_connect_and_get(self) -> None:
+        first_paragraph = read("classzkr_1_1client.html").partition('<div class="contents">')[2].partition("</p>")[0]
+        self.assertLessEqual({"connect()", "get()"}, set(re.findall(r"<a [^>]*>([^<]+)</a>", first_paragraph)))
+
+
+class dark_mode_test(unittest.TestCase):
+    def test_the_theme_the_code_and_the_pictures_follow_the_system(self) -> None:
+        self.assertNotIn("light-mode", read("index.html"))
+        for name in ["doxygen-awesome.css", "highlight.css", "docs/pictures/lease.svg"]:
+            with self.subTest(name):
+                self.assertIn("@media (prefers-color-scheme: dark)", read(name))
 
 
 class phone_test(unittest.TestCase):

@@ -247,11 +247,7 @@ table lock_rows() {
       {on, {"shared_mutex.try_acquire", {}, try_write}, {reads}},
       {on, {"shared_mutex.try_acquire_shared", {}, try_read}, {writer}},
       {on, listing("shared_mutex.contenders", writer, list_shared), {reads}},
-      {on,
-       downgrade(writer),
-       {writer, reads, breaks_writer},
-       {{"*,zkr.break/shared_mutex,*,l*-slow+expiry-*", check::guarantee,
-         "renewals check no znode during a downgrade, so they extend the lease despite the mark"}}},
+      {on, downgrade(writer), {writer, reads, breaks_writer}},
       {on, release("shared_mutex", reads), {writer}},
       {on, breaks_writer, {reads}},
 

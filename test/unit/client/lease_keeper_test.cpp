@@ -237,12 +237,22 @@ TEST(lease_keeper, a_grant_whose_node_is_being_replaced_is_not_checked_until_it_
     return std::get<transaction::check_op>(beat->checks.operations().front()).path;
   };
   at.grant->suspend_check();
-  EXPECT_EQ(checked_after(4s), "/") << "the lease is renewed all the same";
+  EXPECT_EQ(checked_after(4s), "/") << "the session is kept alive all the same";
   EXPECT_TRUE(at.grant->held());
   at.grant->move("/l/n-2", "/l/n-2", any_version);
-  EXPECT_EQ(checked_after(4s), "/l/n-2");
+  EXPECT_EQ(checked_after(0s), "/l/n-2") << "the missed check follows at once";
   EXPECT_EQ(at.grant->from().fencing_token, 7);
   EXPECT_EQ(first.path, "/l/n-1") << "whoever has looked at it may go on";
+}
+
+TEST(lease_keeper, a_grant_whose_node_is_being_replaced_does_not_outlast_the_mark_of_a_break) {
+  for (const bool is_replaced : {false, true}) {
+    keeper_in_session at;
+    at.take_at(0s);
+    if (is_replaced) at.grant->suspend_check();
+    for (; at.clock.at < at.start + keeper_in_session::timeout; at.clock.at += 100ms) at.beat();
+    EXPECT_EQ(at.grant->held(), !is_replaced);
+  }
 }
 
 TEST(lease_keeper, a_grant_is_given_at_once_if_the_lease_can_be_renewed_before_the_warning) {

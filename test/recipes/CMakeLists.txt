@@ -128,7 +128,8 @@ zkr_add_test(
   LIBS
   zkrecipes_testing)
 
-zkr_add_test(recipes_takeover_sim ONE_THREAD leader_election/takeover_sim_test.cpp LIBS zkrecipes_testing)
+zkr_add_test(recipes_takeover_sim ONE_THREAD leader_election/takeover_progress_sim_test.cpp leader_election/takeover_sim_test.cpp
+             LIBS zkrecipes_testing)
 
 zkr_add_test(
   recipes_failover_sim

@@ -56,7 +56,9 @@ struct primary_and_standby {
     return world.now() - began;
   }
   void expect_overrun_after(duration limit) {
-    EXPECT_LT(std::chrono::abs(request->remaining() - limit), 50ms);
+    EXPECT_LT(request->remaining(), limit + 50ms);
+    EXPECT_GT(request->remaining(), std::min<duration>(limit, 4s) - 50ms)
+        << "the lease may be shorter than a long grace";
     bool was_told_in_time = false;
     const std::stop_callback abort(request->lost(), [&] { was_told_in_time = !successor.held(); });
     const auto waited = until_successor();
@@ -169,11 +171,14 @@ TEST(open_requests, do_not_delay_a_failover_after_a_lost_lease) {
 
 TEST(open_requests, do_not_outlast_the_lease_of_which_the_term_was_warned) {
   primary_and_standby at;
+  const auto beside = wait_for<leadership>(
+      at.world, [&](auto done) { leader_election(at.zk, {.path = "/f"}).async_campaign(std::move(done)); });
   at.process.cut();
   at.release_at_warning();
   const auto lease = at.request->remaining();
   at.process.heal();
-  EXPECT_TRUE(at.world.run_until([&] { return at.request->remaining() > lease; })) << "the lease is renewed";
+  EXPECT_TRUE(at.world.run_until([&] { return beside->remaining() > lease; })) << "the lease is renewed";
+  EXPECT_LE(at.request->remaining(), lease);
   EXPECT_LT(at.until_successor(), lease + 50ms);
 }
 

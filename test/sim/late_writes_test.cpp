@@ -174,6 +174,22 @@ TEST_F(late_copy_of_an_operator, does_not_undo_the_call_of_another_operator_that
   EXPECT_FALSE(world.find("/g/drained/a"));
 }
 
+// A cancelled call has no retry, and the later call may only check the version of `config`. Neither stops the copy by its own write.
+TEST_F(late_copy_of_an_operator, does_not_undo_the_call_of_an_operator_that_may_not_write_the_configuration) {
+  const acl_list ann_writes{{perms::all, "digest", digest_id("ann:secret")}, read_acl().front()};
+  ASSERT_TRUE(
+      await<void>([&](auto done) { other.async_set_acl("/g/config", ann_writes, any_version, std::move(done)); }));
+  auto& host = world.add_process();
+  const auto ann = host.connect({.auth = {{"digest", "ann:secret"}}, .default_acl = open_acl()}).value();
+  late.emplace(world, host, ann, held_write_options{.containing = "/g/drained/a"});
+  partition_admin(ann, "/g").async_drain("a", {}, until_stop);
+  cancel_when_held();
+  world.run_for(timeout);
+  ASSERT_TRUE(undrain());
+  deliver();
+  EXPECT_FALSE(world.find("/g/drained/a"));
+}
+
 TEST_F(late_copy_of_an_operator, does_not_fail_a_call_that_may_not_write_the_configuration) {
   ASSERT_TRUE(
       await<void>([&](auto done) { other.async_set_acl("/g/config", read_acl(), any_version, std::move(done)); }));

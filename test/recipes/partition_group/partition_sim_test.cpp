@@ -373,6 +373,21 @@ TEST_F(partitions, are_lost_with_the_guard_and_claimed_again) {
   EXPECT_GT(one.owned[0].fencing_token(), token);
 }
 
+TEST_F(partitions, that_were_lost_stay_fenced_after_a_restore_of_their_epoch_and_guard) {
+  count = 1;
+  auto& old = add();
+  old.hangs = true;
+  const auto guard = world.nodes("/g/owners/_guard_").at(0);
+  const auto backup = world.take_snapshot();
+  old.process->cut();
+  auto& next = add();
+  ASSERT_TRUE(world.run_until([&] { return next.owned[0].held(); }));
+  world.restore_snapshot(backup);
+  outsider = world.add_process().connect().value();
+  ASSERT_EQ(commit(transaction().check(guard, any_version)), errc::ok);
+  EXPECT_EQ(commit(transaction().only_while(old.owned[0]).set("/g", "late")), errc::ownership_lost);
+}
+
 TEST_F(partitions, have_one_owner_after_a_restore_that_undoes_their_moves) {
   add();
   add();
@@ -435,6 +450,9 @@ TEST_F(partitions, are_fenced_while_their_epochs_pass_through_minus_one) {
   ASSERT_TRUE(world.run_until([&] { return one.owned[0].held(); }));
   transaction late;
   late.only_while(one.owned[0]).set("/g", "late");
+  one.owned.erase(0);
+  ASSERT_TRUE(world.run_until([&] { return !world.find("/g/owners/0"); }));
+  EXPECT_EQ(commit(late), errc::ownership_lost) << "the member's guard still exists, so only the epoch can reject it";
   drain(one);
   EXPECT_EQ(commit(late), errc::ownership_lost);
 }
@@ -512,10 +530,15 @@ TEST_F(partitions, are_released_after_the_drain_timeout_if_the_planner_is_dead) 
 }
 
 TEST_F(partitions, stay_reserved_although_the_drain_timeout_is_zero) {
-  add();
+  auto& planner = add();
   auto& one = add({.drain_timeout = 0s});
-  one.group->async_leave_for_restart(1min, [](const result<void>&) {});
+  planner.process->pause();  // A faster planner would read the request even if the member did not wait.
+  std::optional<errc> reserved;
+  one.group->async_leave_for_restart(1min, [&](const result<void>& how) { reserved = code_of(how); });
+  world.run_for(500ms);
+  planner.process->resume();
   world.run_for(6s);
+  EXPECT_EQ(reserved, errc::ok);
   EXPECT_EQ(loads(), (std::vector{6, 0}));
 }
 

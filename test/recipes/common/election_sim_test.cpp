@@ -9,10 +9,13 @@
 #include <limits>
 #include <optional>
 
+#include "sim/ensemble_world.hpp"
+#include "sim/wait_for.hpp"
 #include "support/code_of.hpp"
 #include "zkrecipes/recipes/claim_election.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
+#include "zkrecipes/recipes/semaphore.hpp"
 #include "zkrecipes/recipes/shared_mutex.hpp"
 #include "zkrecipes/testing/simulation.hpp"
 
@@ -439,6 +442,111 @@ TEST(ClaimElectionInSimulation, a_leader_whose_node_was_just_removed_sets_no_dat
 
 INSTANTIATE_TEST_SUITE_P(All, ElectionsInSimulation,
                          ::testing::Values(kind::leader, kind::claim, kind::mutex, kind::writer), name_of);
+
+/// Candidates may not create a guard znode below the epoch znode, so no guard shows whose claim the server has applied.
+struct unguarded_claims {
+  simulation world;
+  candidate a{world, kind::claim, "same"};
+  candidate b{world, kind::claim, "same"};
+
+  unguarded_claims() {
+    const create_options no_children{.acl = {{perms::read | perms::write, "world", "anyone"}}};
+    EXPECT_TRUE(wait_for<created>(world, [&](auto done) { b.zk.async_create("/e", "", {}, std::move(done)); }));
+    EXPECT_TRUE(
+        wait_for<created>(world, [&](auto done) { b.zk.async_create("/epoch", "7", no_children, std::move(done)); }));
+    EXPECT_TRUE(world.run_until([&] { return a.connected(); }));
+  }
+};
+
+TEST(ClaimElectionInSimulation, a_candidate_whose_claim_was_lost_does_not_lead_by_the_claim_of_another_session) {
+  for (std::size_t skipped = 0; skipped < 8; ++skipped) {  // One of these requests is the claim.
+    SCOPED_TRACE(skipped);
+    unguarded_claims in;
+    in.a.process.refuse(0, true);
+    in.world.lose_next_request(in.a.process, skipped);
+    in.a.campaign();
+    in.world.run_for(100ms);
+    in.b.campaign();
+    in.world.run_for(100ms);
+    in.a.process.refuse(0, false);
+    in.world.run_for(session_timeout);
+    EXPECT_EQ(in.a.zk.session().generation, 1U);
+    EXPECT_NE(in.a.lead.held(), in.b.lead.held()) << "exactly one leads";
+  }
+}
+
+TEST(ClaimElectionInSimulation, two_campaigns_of_one_client_do_not_both_lead_by_a_claim_whose_reply_was_lost) {
+  for (std::size_t skipped = 0; skipped < 12; ++skipped) {  // One of these requests is the claim that wins.
+    SCOPED_TRACE(skipped);
+    unguarded_claims in;
+    std::vector<grant> won;
+    in.world.lose_next_reply(in.a.process, skipped);
+    for (int i = 0; i < 2; ++i) {
+      start_campaign(kind::claim, in.a.zk, "same", [&](result<grant> outcome) {
+        if (outcome) won.push_back(*std::move(outcome));
+      });
+    }
+    in.world.run_for(session_timeout);
+    EXPECT_EQ(std::ranges::count_if(won, [](const grant& one) { return one.held(); }), 1);
+  }
+}
+
+/// A client of a follower that can reconnect only to the ZooKeeper leader.
+struct lost_create : ensemble_world {
+  member_client one{world, follower()};
+
+  lost_create() {
+    one.process.use_servers({follower(), leader()});
+    one.process.refuse(leader(), true);
+    one.zk.close();
+    one.zk = one.process.connect({.session_timeout = session_timeout}).value();
+    for (const auto* path : {"/lock", "/permits", "/permits/locks", "/permits/leases"}) EXPECT_TRUE(one.create(path));
+    world.run_for(10ms);
+    one.process.refuse(leader(), false);
+    one.process.refuse(follower(), true);
+  }
+  /// Loses a reply, and lets the client reconnect to a server that lags. That server rejects the first `throttled` requests.
+  /// Otherwise a lease renewal or the search for strays could act as the write barrier of the recipe.
+  void lose_reply(std::size_t skipped, std::size_t throttled) {
+    world.lag_server(leader(), 300ms);
+    world.lose_next_reply(one.process, skipped);
+    EXPECT_TRUE(wait_until([&] { return one.zk.session().state == session_state::suspended; }));
+    if (throttled != 0) world.throttle_requests(one.process, throttled);
+  }
+  /// Counts creates and deletions, so it also shows a second znode that the client has deleted since.
+  [[nodiscard]] std::int32_t changes_in(std::string_view directory) const {
+    return world.find(directory).value_or(node{}).stat.cversion;
+  }
+};
+
+TEST(LostCreateInSimulation, a_contender_finds_its_znode_on_a_lagging_server_and_creates_no_second_one) {
+  for (std::size_t throttled = 0; throttled < 4; ++throttled) {
+    SCOPED_TRACE(throttled);
+    lost_create in;
+    mutex lock(in.one.zk, {.path = "/lock"});
+    const auto answer = in.one.begin<held_lock>([&](auto done) { lock.async_acquire(std::move(done)); });
+    in.lose_reply(0, throttled);
+    const auto held = in.one.end(answer);
+    ASSERT_TRUE(held);
+    EXPECT_EQ(in.changes_in("/lock"), 1);
+  }
+}
+
+TEST(LostCreateInSimulation, a_semaphore_finds_its_lease_on_a_lagging_server_and_creates_no_second_one) {
+  for (std::size_t skipped = 0; skipped < 3; ++skipped) {  // One of these requests creates the lease.
+    for (std::size_t throttled = 0; throttled < 4; ++throttled) {
+      SCOPED_TRACE(::testing::Message() << skipped << " skipped, " << throttled << " throttled");
+      lost_create in;
+      semaphore permits(in.one.zk, {.path = "/permits"});
+      const auto answer = in.one.begin<permit>([&](auto done) { permits.async_acquire(std::move(done)); });
+      ASSERT_TRUE(in.wait_until([&] { return !in.world.nodes_of(in.follower(), "/permits/locks/").empty(); }));
+      in.lose_reply(skipped, throttled);
+      const auto held = in.one.end(answer);
+      ASSERT_TRUE(held);
+      EXPECT_EQ(in.changes_in("/permits/leases"), 1);
+    }
+  }
+}
 
 /// Recipes whose order is that of sequence numbers.
 struct QueuesInSimulation : ElectionsInSimulation {

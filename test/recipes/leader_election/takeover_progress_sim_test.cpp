@@ -127,29 +127,42 @@ TEST(takeover, a_healthy_standby_keeps_its_place_if_the_zookeeper_leader_fails_t
   }
 }
 
+/// The standby's wait for its server counts from an unanswered renewal of the session's lease, which it sends every 2.5 s. So its
+/// own pace matters only if the leader's wait is short, and the failure comes just after a renewal.
 TEST(takeover, a_quick_standby_keeps_its_place_if_its_server_fails_with_a_slow_leader) {
-  takeover_world w;
-  auto& a = w.join(8s);
-  auto& b = w.join(1s);
-  auto& c = w.join(1s);
-  const auto server = w.move_to_follower(b);
-  w.avoid(c, server);
-  w.avoid(a, server);
-  w.sim.pause_server(server);
-  EXPECT_LT(w.fail(a, b), 9s);
+  for (const auto& [slow, quick] : {std::pair(8000ms, 1000ms), {2500ms, 500ms}}) {
+    for (auto delay = 0ms; delay < 2500ms; delay += 250ms) {
+      takeover_world w;
+      auto& a = w.join(slow);
+      auto& b = w.join(quick);
+      auto& c = w.join(quick);
+      const auto server = w.move_to_follower(b);
+      w.avoid(c, server);
+      w.avoid(a, server);
+      w.run(delay);
+      w.sim.pause_server(server);
+      EXPECT_LT(w.fail(a, b), slow + quick) << slow.count() << ' ' << delay.count();
+      EXPECT_TRUE(c.lead.empty());
+    }
+  }
 }
 
 TEST(takeover, a_standby_that_may_not_watch_the_leader_keeps_its_place) {
-  const login_options user{"me", "secret"};
+  const acl_list unreadable{{perms::write, "world", "anyone"}};
   for (std::uint64_t seed = 1; seed <= 5; ++seed) {
-    takeover_world w({.seed = seed, .compatibility = server_compatibility::apache_3_9, .users = {user}});
-    const acl_list own{{perms::all, "sasl", "me"}};
-    auto& a = w.join(w.connect({.login = user, .default_acl = open_acl()}), 500ms, {.path = {}, .acl = own});
+    takeover_world w({.seed = seed, .compatibility = server_compatibility::apache_3_9});
+    auto& a = w.connect();
+    ASSERT_TRUE(
+        w.commit(a, transaction().create("/e", "").create(
+                        made_up_candidate(1min), "", {.mode = create_mode::ephemeral_sequential, .acl = unreadable})));
+    const auto leader = w.sim.nodes("/e/").at(0);
     const auto& b = w.join(500ms);
-    w.join(500ms);
+    const auto& c = w.join(500ms);
     w.run(1s + 200ms * static_cast<int>(seed));
-    a.lead = {};
+    ASSERT_TRUE(b.lead.empty());
+    a.zk.async_remove(leader, any_version, {});
     EXPECT_TRUE(w.until([&] { return b.lead.held(); }, 200ms)) << seed;
+    EXPECT_FALSE(w.until([&] { return c.lead.held(); }, 1s)) << seed;
   }
 }
 

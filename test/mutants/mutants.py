@@ -198,7 +198,7 @@ GTEST = r"\[  FAILED  \] ([\w./]+)[,\n]"
 
 
 RECIPES = ("recipes/", "src/kit/sequence")
-ELECTIONS = ("recipes/claim_election/", "recipes/common/claim_register", "recipes/common/contenders/queue_",
+ELECTIONS = ("recipes/claim_election/", "recipes/common/claim_register", "recipes/common/contenders/",
              "src/kit/sequence", "recipes/semaphore/")
 REGISTRATIONS = ("recipes/broker_registry/", "recipes/common/cache/cache_machine", "recipes/common/registration/kept_node",
                  "recipes/membership/")

@@ -101,11 +101,11 @@ INSTANTIATE_TEST_SUITE_P(shapes, narrow_link_trees,
                                            tree_shape{3000, 100, 1}, tree_shape{8000, 100, 10}));
 
 TEST_F(narrow_link, a_server_that_sends_one_long_reply_is_not_left) {
-  (void)fill({600'000, 600'000, 600'000, 600'000});
+  (void)fill({1'000'000});
   acquire();
-  for (auto pause = 10s; pause < 16s; ++pause) {  // The reply meets each phase of the renewals.
-    holder.async_get_all({path_of(0), path_of(1), path_of(2), path_of(3)}, {});
-    world.run_for(6s + pause);
+  for (auto pause = 20s; pause < 26s; ++pause) {  // The reply meets each phase of the renewals.
+    holder.async_get_all(std::vector(8, path_of(0)), {}, {.timeout = 30s});  // It takes 16 s, which is more than T/3.
+    world.run_for(16s + pause);
   }
   expect_undisturbed();
 }

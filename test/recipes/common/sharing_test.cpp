@@ -178,6 +178,11 @@ TEST_P(sharing, an_own_pattern_names_one_znode_whatever_is_lost) {
                    });
 }
 
+TEST_P(sharing, a_contender_that_does_not_know_an_own_pattern_waits_for_it) {
+  const auto lock = mutex(one, {.path = "/l", .own_lock_pattern = "n_"}).acquire().value();
+  EXPECT_FALSE(mutex(two, {.path = "/l"}).try_acquire().value().has_value());
+}
+
 TEST_P(sharing, an_unusable_own_pattern_is_rejected) {
   for (const char* bad : {"a/b", "n0", "-", "__READ__", "__rlock__", "lease-", "\x01"}) {
     EXPECT_EQ(code_of(mutex(one, {.path = "/l", .own_lock_pattern = bad}).acquire()), errc::invalid_argument) << bad;

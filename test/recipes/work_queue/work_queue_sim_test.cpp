@@ -351,6 +351,24 @@ TEST(WorkQueue, an_idle_worker_sweeps_a_queue_that_was_deleted_and_created_again
   EXPECT_EQ(taken->value().attempt(), 2);
 }
 
+TEST(WorkQueue, an_idle_worker_whose_znode_was_deleted_still_sweeps) {
+  queue_world at({.path = "/q", .retry_delay = 1s});
+  auto other = at.other_queue();
+  ASSERT_TRUE(at.put(other, "a"));
+  const auto abandoned = at.take(other).value();
+  const auto before = at.world.nodes("/q/workers/");
+  std::optional<result<claimed_task>> taken;
+  at.queue.async_take([&taken](result<claimed_task> task) { taken = std::move(task); });
+  at.world.run_for(1s);
+  for (const auto& path : at.world.nodes("/q/workers/")) {
+    if (std::ranges::count(before, path) == 0) at.others.back().async_remove(path, any_version, {});
+  }
+  at.world.run_for(1s);
+  at.others.back().close();
+  ASSERT_TRUE(at.world.run_until([&] { return taken.has_value(); }, 10s));
+  EXPECT_EQ(taken->value().attempt(), 2);
+}
+
 TEST(WorkQueue, tasks_that_a_restore_brings_back_run_again_in_a_surviving_session) {
   queue_world at({.path = "/q", .retry_delay = 1s});
   ASSERT_TRUE(at.put("a") && at.put("b") && at.put("c") && at.put("d"));

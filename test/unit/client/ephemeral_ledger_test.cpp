@@ -79,6 +79,22 @@ TEST(ephemeral_ledger, a_rejected_create_and_an_ended_session_take_no_room) {
   EXPECT_EQ(at.ledger.admit(*at.create(rig::second)).value(), admission::send);
 }
 
+TEST(ephemeral_ledger, the_retries_of_a_recipes_sequential_create_take_room_once) {
+  rig at(140);  // for two of these paths
+  std::string uuid = "01234567-89ab-4def-8123-456789abcdef";
+  at.ledger.mark(uuid);
+  const auto prefix = "/l/_c_" + uuid + "-";
+  wire::create_request request;
+  request.path = prefix;
+  request.flags = static_cast<std::int32_t>(wire::create_flags::ephemeral_sequential);
+  for (int attempt = 0; attempt < 4; ++attempt) {
+    fixed_call lost(request, prefix);
+    lost.internal = lost.creates_ephemeral = true;
+    ASSERT_EQ(at.ledger.admit(lost).value(), admission::send);
+    at.ledger.on_reply(lost, {errc::connection_loss, {}, from_server}, 0);
+  }
+}
+
 TEST(ephemeral_ledger, deletes_a_returned_znode_only_if_a_recipe_has_created_it) {
   for (const bool by_recipe : {false, true}) {
     rig at;

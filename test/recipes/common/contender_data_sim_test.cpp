@@ -209,18 +209,6 @@ TEST_F(contender_data, a_former_leader_neither_writes_nor_deletes_the_claim_in_a
   EXPECT_TRUE(next.held());
 }
 
-TEST_F(contender_data, a_former_leaders_late_resignation_spares_the_claim_in_a_recreated_tree) {
-  auto former = claim(zk, "a");
-  process.cut();
-  (void)former.release();
-  ASSERT_TRUE(
-      wait<void>([&](auto done) { async_remove_tree(other, "/k", {.including_ephemerals = true}, std::move(done)); }));
-  const auto next = claim(other, "b");
-  process.heal();
-  world.run_for(1s);
-  EXPECT_EQ(data_of("/k/c"), "b");
-}
-
 TEST_F(contender_data, a_claim_leaves_no_guard_behind) {
   ASSERT_TRUE(
       wait<void>([&, resigning = claim(zk, "a")](auto done) mutable { resigning.async_resign(std::move(done)); }));

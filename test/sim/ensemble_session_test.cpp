@@ -206,5 +206,29 @@ TEST(sim_ensemble_session, login_beside_a_write_keeps_the_connection) {
   EXPECT_EQ(one.zk.session().connection, 1U);
 }
 
+// A server matches a commit to a request only by session and xid. Each create is the first request of its connection.
+TEST(sim_ensemble_session, late_commit_is_not_the_reply_to_a_write_on_the_next_connection) {
+  ensemble_world at;
+  member_client one(at.world, at.leader());
+  const auto reconnect = [&] {
+    const auto before = one.zk.session().connection;
+    at.world.drop_connections(one.process);
+    return at.wait_until([&] { return one.zk.session().connection > before; });
+  };
+  ASSERT_TRUE(reconnect());
+  at.world.isolate_server(at.leader());  // It still resumes sessions, but commits nothing.
+  const auto first = one.begin_create("/first");
+  at.world.run_for(travel);
+  ASSERT_TRUE(reconnect());
+  ASSERT_FALSE(one.end(first));
+  const auto second = one.begin_create("/second");
+  at.world.run_for(travel);
+  at.world.heal_servers();
+  const auto made = one.end(second);
+  ASSERT_TRUE(made) << made.error().message();
+  EXPECT_EQ(made->path, "/second");
+  EXPECT_TRUE(at.world.find("/first"));
+}
+
 }  // namespace
 }  // namespace zkr::testing

@@ -77,6 +77,32 @@ TEST(sim_lease_faults, throttled_heartbeats_renew_no_lease) {
   }
 }
 
+// The follower receives the leader's pings late, together with the commit of the next renewal, and its replies are lost.
+// The client then has two acknowledged renewals, but the leader has counted neither as activity of the session.
+TEST(sim_lease_faults, a_lease_does_not_count_from_a_renewal_that_the_follower_has_not_reported) {
+  // The client's pings keep the session alive too, so try renewals at different distances from the last ping.
+  for (int renewals = 1; renewals <= 8; ++renewals) {
+    SCOPED_TRACE(renewals);
+    contended_lock at;
+    const auto leader = at.world.leader().value();
+    const auto one = at.add(at.follower(0));
+    ASSERT_TRUE(at.wait_for(*one));
+    for (int i = 0; i < renewals; ++i) {
+      const auto before = one->lock.valid_until();
+      ASSERT_TRUE(at.world.run_until([&] { return one->lock.valid_until() > before; }));
+    }
+    at.world.cut_servers(leader, at.follower(0), cut_way::there);
+    const auto zxid = at.world.last_zxid();
+    ASSERT_TRUE(at.world.run_until([&] { return at.world.last_zxid() > zxid; }));
+    at.world.heal_servers();
+    at.world.cut_servers(leader, at.follower(0), cut_way::back);
+    const auto two = at.add(at.follower(1));
+    ASSERT_TRUE(at.wait_for(*two));
+    EXPECT_FALSE(one->lock.held()) << "for another " << one->lock.remaining() / 1ms << " ms";
+    EXPECT_TRUE(one->lost.stop_requested());
+  }
+}
+
 TEST(sim_lease_faults, throttled_heartbeats_end_no_lease) {
   for (int phase = 0; phase < 40; ++phase) {
     SCOPED_TRACE(phase);

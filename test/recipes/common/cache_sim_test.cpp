@@ -198,6 +198,30 @@ TEST(CachesInSimulation, may_be_destroyed_by_their_own_handlers) {
   at.world.run_for(1s);
 }
 
+TEST(CachesInSimulation, watch_the_children_of_a_root_that_is_recreated_during_a_refresh) {
+  // ZooKeeper 3.5 has only one-shot watches. In some of these runs, the refresh sends a listing without a watch because a
+  // child watch is pending. The deletion then uses up that watch before the listing reaches the server.
+  for (auto refresh_at = 0ms; refresh_at < 40ms; refresh_at += 5ms) {
+    SCOPED_TRACE(refresh_at.count());
+    cached_world at({.least_latency = 10ms, .most_latency = 10ms, .compatibility = server_compatibility::apache_3_5});
+    ASSERT_TRUE(at.create("/t", "first"));
+    ASSERT_TRUE(at.start());
+    at.writer.async_set("/t", "changed", any_version, {});  // Uses up the data watch, so the refresh also reads /t.
+    for (auto now = 0ms; now < 200ms; now += 1ms) {
+      if (now == refresh_at) at.cache->async_refresh({});
+      if (now == 22ms) {  // The cache has just sent its read of the changed data.
+        at.writer.async_remove("/t", any_version, {});
+        at.writer.async_create("/t", "second", {}, {});
+      }
+      at.world.run_for(1ms);
+    }
+    ASSERT_TRUE(at.create("/t/a"));
+    at.world.run_for(1min);
+    EXPECT_EQ(at.cache->snapshot()->state, freshness::fresh);
+    EXPECT_EQ(at.shown(), at.there());
+  }
+}
+
 // ---- a fault at every step ------------------------------------------------------------------------------------------
 
 enum class fault { drop, expire, lose_request, lose_reply, cut, empty, remove, recreate, end };

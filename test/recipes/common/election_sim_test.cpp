@@ -13,6 +13,7 @@
 #include "sim/wait_for.hpp"
 #include "support/code_of.hpp"
 #include "zkrecipes/recipes/claim_election.hpp"
+#include "zkrecipes/recipes/counter.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/recipes/semaphore.hpp"
@@ -545,6 +546,22 @@ TEST(LostCreateInSimulation, a_semaphore_finds_its_lease_on_a_lagging_server_and
       ASSERT_TRUE(held);
       EXPECT_EQ(in.changes_in("/permits/leases"), 1);
     }
+  }
+}
+
+TEST(LostCreateInSimulation, a_counter_finds_its_marker_on_a_lagging_server_and_adds_once) {
+  for (std::size_t throttled = 0; throttled < 4; ++throttled) {
+    SCOPED_TRACE(throttled);
+    lost_create in;
+    ASSERT_TRUE(in.one.create("/count"));
+    in.world.run_for(10ms);
+    counter count(in.one.zk, {.path = "/count", .format = counter_format::text});
+    const auto answer = in.one.begin<std::int64_t>([&](auto done) { count.async_add(1, std::move(done)); });
+    in.lose_reply(1, throttled);  // The transaction follows one read.
+    const auto sum = in.one.end(answer);
+    ASSERT_TRUE(sum);
+    EXPECT_EQ(*sum, 1);
+    EXPECT_EQ(in.world.find("/count").value_or(node{}).data, "1");
   }
 }
 

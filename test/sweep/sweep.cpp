@@ -22,6 +22,10 @@ constexpr std::size_t sampled_pairs = 100;
 
 constexpr std::array all_timings = {timing::before, timing::together, timing::during};
 
+bool matches(const std::string& pattern, const std::string& text) {
+  return fnmatch(pattern.c_str(), text.c_str(), 0) == 0;
+}
+
 bool matches_any(const std::vector<std::string>& patterns, const std::string& text) {
   return std::any_of(patterns.begin(), patterns.end(), [&](const std::string& one) { return matches(one, text); });
 }
@@ -205,10 +209,6 @@ std::vector<std::pair<const fault*, const fault*>> pairs_of_faults() {
 }
 
 }  // namespace
-
-bool matches(const std::string& pattern, const std::string& text) {
-  return fnmatch(pattern.c_str(), text.c_str(), 0) == 0;
-}
 
 std::string test_case::name() const {
   constexpr std::array timings = {"before", "together", "during"};

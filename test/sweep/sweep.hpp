@@ -14,20 +14,12 @@ struct recipe {
   std::function<void(scene&)> wind_up = {};
 };
 
-/// A fault of the product that is not fixed yet. At least one matching case has to fail.
-struct known_failure {
-  std::string cases;  ///< A pattern of fnmatch(3) for the names of the cases.
-  check what;
-  std::string reason;
-};
-
 /// A row of the table.
 struct row {
   recipe on;
   operation call;
   /// What the second client does meanwhile. Each is swept separately.
   std::vector<operation> rivals;
-  std::vector<known_failure> known = {};
 };
 
 /// When the rival starts.
@@ -71,7 +63,5 @@ void sweep_row(const row& of, std::uint64_t seed, const std::string& pattern, co
 
 /// Does the same for the cases with two faults. Unless `pattern` contains a `+`, it plays only a sample of them.
 void sweep_pairs(const row& of, std::uint64_t seed, const std::string& pattern, const reporter& report);
-
-[[nodiscard]] bool matches(const std::string& pattern, const std::string& text);
 
 }  // namespace zkr::sweep

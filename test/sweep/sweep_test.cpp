@@ -37,9 +37,6 @@ class row_test final : public ::testing::Test {
       const reporter report = [this](const test_case& one, const case_result& end) { take(one, end); };
       sweep_row(row_, seed, pattern_, report);
       sweep_pairs(row_, seed, pattern_, report);
-      for (const auto& known : row_.known) {
-        if (pattern_ == "*") sweep_pairs(row_, seed, known.cases, report);  // The sample may miss them.
-      }
     }
     fmt::print("{}: {} cases, {} with two faults, up to {} requests\n", row_.call.name, cases_, pairs_, most_requests_);
     EXPECT_EQ(failures_, 0U) << "cases have failed";
@@ -51,9 +48,6 @@ class row_test final : public ::testing::Test {
     if (pattern_ != "*") return;
     EXPECT_GT(most_requests_, 0U) << "the operation sends no request, so no fault has struck";
     EXPECT_GT(pairs_, 0U) << "no second fault has struck";
-    for (const auto& known : row_.known) {
-      EXPECT_TRUE(seen_.contains(&known)) << "this known failure is gone, so remove its line: " << known.reason;
-    }
   }
 
  private:
@@ -63,11 +57,6 @@ class row_test final : public ::testing::Test {
     most_requests_ = std::max(most_requests_, end.struck == 0 ? 0 : one.blows.front().request);
     if (is_replay_) fmt::print("{}", events_of(one));
     if (!end.failed) return;
-    for (const auto& known : row_.known) {
-      if (known.what != end.failed->what || !matches(known.cases, one.name())) continue;
-      seen_.insert(&known);
-      return;
-    }
     constexpr std::size_t most_shown = 50;
     if (++failures_ > most_shown) return;
     if (failures_ == 1 && !is_replay_) fmt::print("{}", events_of(one));
@@ -81,7 +70,6 @@ class row_test final : public ::testing::Test {
   std::size_t pairs_ = 0;
   std::size_t most_requests_ = 0;
   std::size_t failures_ = 0;
-  std::set<const known_failure*> seen_;
 };
 
 bool register_rows() {

@@ -27,9 +27,9 @@ function(zkr_add_fuzzer name)
 endfunction()
 
 zkr_add_fuzzer(frames ../differential/random_requests.cpp)
-zkr_add_fuzzer(log loaded_state.cpp ../server/storage_workload.cpp)
+zkr_add_fuzzer(log loaded_state.cpp ../server/memory_file.cpp ../server/storage_workload.cpp)
 zkr_add_fuzzer(sasl)
-zkr_add_fuzzer(snapshot loaded_state.cpp ../server/storage_workload.cpp)
+zkr_add_fuzzer(snapshot loaded_state.cpp ../server/memory_file.cpp ../server/storage_workload.cpp)
 zkr_add_fuzzer(zoo_cfg)
 
 zkr_add_fuzzer(tool_files)

@@ -9,6 +9,7 @@ zkr_add_test(
   incoming.cpp
   lag_test.cpp
   listener_test.cpp
+  memory_file.cpp
   memory_network.cpp
   multi_test.cpp
   node_table_test.cpp
@@ -28,6 +29,7 @@ zkr_add_test(
   server_storage
   held_replies_test.cpp
   incoming.cpp
+  memory_file.cpp
   memory_network.cpp
   processor_harness.cpp
   storage_apache_files_test.cpp

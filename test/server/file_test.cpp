@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <functional>
 
-#include "server/storage/memory_file.hpp"
+#include "server/memory_file.hpp"
 
 // Both disks behave the same, and the one in memory forgets exactly what was not synced.
 namespace zkr::testing {

@@ -4,10 +4,10 @@
 #include <string>
 #include <vector>
 
+#include "server/memory_file.hpp"
 #include "server/state/database.hpp"
 #include "server/state/journal.hpp"
 #include "server/storage/data_folder.hpp"
-#include "server/storage/memory_file.hpp"
 
 namespace zkr::testing {
 

@@ -46,8 +46,6 @@ class diagnosis {
   /// @param printed  The exit status of printing the findings.
   [[nodiscard]] int status(int printed) const;
 
-  [[nodiscard]] const std::vector<finding>& problems() const noexcept { return problems_; }
-  [[nodiscard]] const std::vector<finding>& warnings() const noexcept { return warnings_; }
   [[nodiscard]] const std::vector<std::string>& skipped() const noexcept { return skipped_; }
 
  private:

@@ -7,7 +7,6 @@ target_sources(
     log_file.cpp
     log_tail.cpp
     log_writer.cpp
-    memory_file.cpp
     needed_files.cpp
     posix_file.cpp
     record_codec.cpp

@@ -1,4 +1,4 @@
-#include "server/storage/memory_file.hpp"
+#include "server/memory_file.hpp"
 
 #include <algorithm>
 

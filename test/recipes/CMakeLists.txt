@@ -254,9 +254,11 @@ endif()
 # The threads and the programs around a term.
 zkr_add_test(
   recipes_service
-  common/around_terms_test.cpp
+  common/grant_slot_test.cpp
+  common/leader_view_test.cpp
   common/run_together_test.cpp
   common/single_runs_test.cpp
+  common/wakeup_wait_test.cpp
   LIBS
   zkrecipes
   zkrecipes_server)

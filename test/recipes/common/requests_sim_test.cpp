@@ -6,7 +6,7 @@
 #include "zkrecipes/grant_slot.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
 
-// How long the end of a term waits for the requests of a grant_slot. around_terms_test.cpp has the loops that block.
+// How long the end of a term waits for the requests of a grant_slot. grant_slot_test.cpp has the loops that block.
 namespace zkr::testing::requests {
 namespace {
 

@@ -10,6 +10,7 @@
 #include "support/code_of.hpp"
 #include "support/eventually.hpp"
 #include "support/in_child.hpp"
+#include "support/with_client.hpp"
 #include "zkrecipes/grant_slot.hpp"
 #include "zkrecipes/recipes/claim_election.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
@@ -17,27 +18,16 @@
 #include "zkrecipes/recipes/partition_group.hpp"
 #include "zkrecipes/recipes/scheduled_job.hpp"
 #include "zkrecipes/recipes/work_queue.hpp"
-#include "zkrecipes/server.hpp"
 #include "zkrecipes/stderr_observer.hpp"
-#include "zkrecipes/wakeup.hpp"
 
-// What the threads around a term use: grant_slot, leader_view and wakeup::wait().
-namespace zkr::testing::around_terms {
+namespace zkr::testing::slots_of_terms {
 namespace {
 
 using namespace std::chrono_literals;
 
-struct with_client : ::testing::Test {
-  [[nodiscard]] client connect(std::shared_ptr<observer> reports = nullptr) const {
-    return client::connect({.hosts = host.connect_string(), .observer = std::move(reports)}).value();
-  }
+struct grant_slots : with_client {
   [[nodiscard]] held_lock lock(const char* path) const { return mutex(zk, {.path = path}).acquire().value(); }
 
-  server host = server::start({.tick_time = 2s}).value();
-  client zk = connect();
-};
-
-struct grant_slots : with_client {
   grant_slot slot;
 };
 
@@ -318,143 +308,5 @@ TEST_F(requests_of_runs, of_8_busy_threads_never_overlap_with_the_next_holder) {
   }
 }
 
-template <typename Election>
-struct leader_views : with_client {
-  Election election{zk, {.path = "/role", .id = "a"}};
-};
-using elections = ::testing::Types<leader_election, claim_election>;
-TYPED_TEST_SUITE(leader_views, elections, );
-
-bool is_fresh(const leader_view& view) { return view.leader().state == freshness::fresh; }
-
-TYPED_TEST(leader_views, are_updated_before_their_waiter_wakes) {
-  wakeup changed;
-  const auto view = this->election.observe(changed);
-  const call_options limit{.timeout = 20s * time_factor()};
-  for (int term = 0; term < 50; ++term) {
-    auto lead = this->election.campaign().value();
-    while (!view.leader().leader) ASSERT_TRUE(changed.wait(limit));
-    EXPECT_EQ(view.leader().leader->fencing_token, lead.fencing_token());
-    ASSERT_TRUE(lead.resign());
-    while (view.leader().leader) ASSERT_TRUE(changed.wait(limit));
-  }
-}
-
-TYPED_TEST(leader_views, are_suspended_whenever_they_are_not_updated) {
-  EXPECT_FALSE(is_fresh(leader_view()));
-  const auto lead = this->election.campaign().value();
-  auto view = this->election.observe();
-  ASSERT_TRUE(eventually([&] { return is_fresh(view); }));
-  EXPECT_EQ(in_child([&] { return is_fresh(view) ? 1 : 0; }), 0);
-  view.cancel();
-  EXPECT_FALSE(is_fresh(view));
-  EXPECT_EQ(view.leader().leader.value().id, "a");
-
-  view = this->election.observe();
-  ASSERT_TRUE(eventually([&] { return is_fresh(view); }));
-  this->zk.close();
-  EXPECT_TRUE(eventually([&] { return !is_fresh(view); }));
-}
-
-TYPED_TEST(leader_views, fire_replaced_for_another_term_or_none) {
-  EXPECT_FALSE(leader_view().leader().replaced.stop_possible());
-  const auto view = this->election.observe();
-  auto former = view.leader().replaced;
-  for (int term = 0; term < 2; ++term) {  // Both terms have the same ID.
-    auto lead = this->election.campaign().value();
-    ASSERT_TRUE(eventually([&] { return view.leader().leader && former.stop_requested(); }));
-    const auto seen = view.leader();
-    EXPECT_FALSE(seen.replaced.stop_requested());
-    std::atomic<bool> has_seen_next = false;
-    const std::stop_callback reads(seen.replaced, [&] { has_seen_next = !view.leader().leader; });
-    ASSERT_TRUE(lead.resign());
-    ASSERT_TRUE(eventually([&] { return has_seen_next.load(); }));
-    former = view.leader().replaced;
-  }
-}
-
-TYPED_TEST(leader_views, do_not_fire_replaced_while_the_term_goes_on) {
-  auto lead = this->election.campaign().value();
-  auto reader = this->connect();
-  std::atomic<int> outages = 0;
-  auto view = TypeParam(reader, {.path = "/role"}).observe([&](const leader_change& now) {
-    if (now.state != freshness::fresh) ++outages;
-  });
-  ASSERT_TRUE(eventually([&] { return is_fresh(view); }));
-  const auto replaced = view.leader().replaced;
-  ASSERT_TRUE(lead.set_data("moved"));
-  ASSERT_TRUE(eventually([&] { return view.leader().leader.value().id == "moved"; }));
-  this->host.drop_connections();
-  ASSERT_TRUE(eventually([&] { return outages > 0 && is_fresh(view); }));
-  reader.close();
-  ASSERT_TRUE(eventually([&] { return view.leader().problem.has_value(); }));
-  view = {};
-  EXPECT_FALSE(replaced.stop_requested());
-}
-
-TYPED_TEST(leader_views, can_be_kept_as_a_subscription) {
-  std::atomic<bool> has_leader = false;
-  const auto note = [&](const leader_change& now) { has_leader = now.leader.has_value(); };
-  // NOLINTNEXTLINE(cppcoreguidelines-slicing): the test is about that conversion
-  const subscription kept = this->election.observe(note);
-  const auto lead = this->election.campaign().value();
-  EXPECT_TRUE(eventually([&] { return has_leader.load(); }));
-}
-
-TYPED_TEST(leader_views, can_be_read_by_their_handler_during_their_destruction) {
-  std::promise<void> running;
-  std::atomic<bool> has_read = false;
-  leadership lead;
-  {
-    const leader_view view = this->election.observe([&](const leader_change& now) {
-      if (!now.leader) return;
-      running.set_value();
-      while (view.active()) std::this_thread::sleep_for(1ms);  // until the destructor waits for this handler
-      has_read = view.leader().leader.has_value();
-    });
-    lead = this->election.campaign().value();
-    running.get_future().wait();
-  }
-  EXPECT_TRUE(has_read);
-}
-
-using waiting_threads = with_client;
-
-TEST_F(waiting_threads, each_see_every_change) {
-  wakeup first;
-  wakeup second = first;
-  for (int round = 0; round < 2; ++round) {
-    for (auto* one : {&first, &second}) {
-      EXPECT_TRUE(one->wait()) << "the first wait does not sleep";
-      EXPECT_EQ(code_of(one->wait({.timeout = 1ms})), errc::timed_out);
-    }
-    first();
-    second();
-  }
-  ASSERT_TRUE(first.wait());
-  first = wakeup();
-  EXPECT_TRUE(first.wait({.timeout = 0s})) << "it has not waited for its new state";
-}
-
-TEST_F(waiting_threads, wake_at_a_stop_which_no_change_hides) {
-  wakeup changed;
-  ASSERT_TRUE(changed.wait());
-  std::stop_source stop;
-  const call_options until_stop{.timeout = duration::max(), .stop = stop.get_token()};
-  auto sleeper = std::async(std::launch::async, [&] { return changed.wait(until_stop); });
-  EXPECT_EQ(sleeper.wait_for(20ms), std::future_status::timeout);
-  stop.request_stop();
-  EXPECT_EQ(code_of(sleeper.get()), errc::cancelled);
-  changed();
-  EXPECT_EQ(code_of(changed.wait(until_stop)), errc::cancelled);
-  EXPECT_TRUE(changed.wait()) << "the change is still there";
-}
-
-TEST_F(waiting_threads, must_not_be_those_of_callbacks) {
-  std::promise<errc> end;
-  zk.async_exists("/", [&](const auto& /*found*/) { end.set_value(code_of(wakeup().wait())); });
-  EXPECT_EQ(end.get_future().get(), errc::would_deadlock);
-}
-
 }  // namespace
-}  // namespace zkr::testing::around_terms
+}  // namespace zkr::testing::slots_of_terms

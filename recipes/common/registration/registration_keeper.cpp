@@ -149,7 +149,9 @@ void registration_keeper::on_wait_ended(const error& why) {
 void registration_keeper::on_finish() {
   if (settings_.on_leave) settings_.on_leave();
   const auto why = why_.value_or(error(errc::closed, settings_.recipe, path()));
-  change({presence::ended, 0, 0, why});
+  const bool wanted = why.code() == errc::cancelled;
+  const error removed(errc::cancelled, settings_.recipe, path(), "the registration was removed");
+  change({presence::ended, 0, 0, wanted ? removed : why});
   handler<void> ready;
   std::map<std::int32_t, handler<void>> stores;
   std::vector<handler<void>> removals;
@@ -166,7 +168,6 @@ void registration_keeper::on_finish() {
   on_present_ = nullptr;
   if (ready) ready(why);
   for (auto& [serial, done] : stores) done(error(errc::closed, "set_data", path()));
-  const bool wanted = why.code() == errc::cancelled;
   for (auto& done : removals) done(wanted ? result<void>() : result<void>(why));
 }
 

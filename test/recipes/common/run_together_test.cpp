@@ -98,6 +98,13 @@ TEST_F(ending_registrations, stop_the_other_loops_with_their_reason) {
   EXPECT_EQ(code_of(registration().wait_until_ended()), errc::closed);
 }
 
+TEST_F(ending_registrations, name_their_removal) {
+  ASSERT_TRUE(kept.remove());
+  const auto end = kept.wait_until_ended();
+  ASSERT_EQ(code_of(end), errc::cancelled);
+  EXPECT_EQ(end.error().detail(), "the registration was removed");
+}
+
 TEST_F(ending_registrations, outlast_a_wait_and_a_session_but_not_their_client) {
   std::stop_source stop;
   stop.request_stop();

@@ -52,8 +52,8 @@ struct change_notifications_options {
   /// server's clock, in batches. If it is unset, they delete nothing. If it is zero or negative, they keep only the
   /// newest one.
   time_limit retention = std::chrono::minutes(15);
-  /// The parent of the marker znodes with which publishers resolve lost replies. It is created as a
-  /// persistent znode, and must not be under `path`. If it is empty, it is `path` with the suffix `-receipts`.
+  /// The parent of the marker znodes, which tell a publisher after a lost reply whether its write was applied.
+  /// It is persistent, and must not be under `path`. If it is empty, it is `path` with the suffix `-receipts`.
   std::string receipts = {};
   /// ACL for the notifications and marker znodes. It must give this client the write permission. If it is empty,
   /// client_options::default_acl is used.

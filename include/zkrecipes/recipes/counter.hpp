@@ -30,7 +30,7 @@ struct counter_options {
   /// The znode that holds the number. Every function except `watch()` creates it if it is missing. Missing parents are
   /// created as persistent znodes.
   std::string path;
-  /// The value of a new counter, also if its znode was created beforehand without data. It must fit the format.
+  /// The value of a counter whose znode is missing, or was created without data. It must fit the format.
   std::int64_t initial = 0;
   /// The encoding of the number. All clients of a counter must use the same one.
   counter_format format = counter_format::int64;

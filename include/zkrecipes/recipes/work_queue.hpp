@@ -35,7 +35,7 @@ struct work_queue_options {
   /// The number of tasks at which put() fails, from 1 to 20,000. Running and delayed tasks and dead letters count too.
   /// The servers need memory for `capacity` * `max_task_bytes`.
   std::size_t capacity = 10'000;
-  std::size_t max_task_bytes = 4096;  ///< The largest data that put() accepts, from 1 to 200,000 bytes.
+  std::size_t max_task_bytes = 4096;  ///< The maximum size of a task's data, from 1 to 200,000 bytes.
   /// After this many failed attempts, a task becomes a dead letter. At least 1. A worker whose attempts fail leaves a task's
   /// last attempt to other workers that are active. New tasks go to every worker, so the value must be at least 2 to
   /// protect them from a broken worker. A worker is one work_queue object, and a new object has no record of failures.

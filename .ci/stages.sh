@@ -51,7 +51,13 @@ models() {
   fi
 }
 with_apache() { scripts/test --apache --strict --twice --preset check "$@"; }
-tests() { ZKR_TEST_BOOTS=2 ZKR_TEST_CHAOS_RUNS=1 ZKR_TEST_REQUESTS=50000 with_apache --all; }
+# The tests start Java about 500 times. With an archive of the server's classes, a start takes a third less CPU time.
+tests() {
+  local archive=$root/build/zookeeper.jsa
+  python3 -B test/support/archive_classes.py "$archive" &&
+    JAVA_TOOL_OPTIONS="'-XX:SharedArchiveFile=$archive' -Xlog:cds*=off" \
+      ZKR_TEST_BOOTS=2 ZKR_TEST_CHAOS_RUNS=1 ZKR_TEST_REQUESTS=50000 with_apache --all
+}
 demo() {
   scripts/demo --preset check && scripts/demo --preset check --claim --server apache &&
     configure_and_build check zkr && scripts/demo --tool build/check/zkr

@@ -1,3 +1,5 @@
+#include "zkrecipes/grant_slot.hpp"
+
 #include <gtest/gtest.h>
 
 #include <array>
@@ -11,7 +13,6 @@
 #include "support/eventually.hpp"
 #include "support/in_child.hpp"
 #include "support/with_client.hpp"
-#include "zkrecipes/grant_slot.hpp"
 #include "zkrecipes/recipes/claim_election.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
 #include "zkrecipes/recipes/mutex.hpp"

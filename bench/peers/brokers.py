@@ -137,7 +137,7 @@ class Brokers:
         servers = self.servers
         with self.counting("the ZooKeeper leader restarts"):
             servers.restart(wait_until(servers.leader, "the servers"), pause=3)  # The start of a JVM would slow the election down.
-        with self.counting("it stalls"), servers.stalled(wait_until(servers.leader, "the servers")):
+        with self.counting("the leader stalls"), servers.stalled(wait_until(servers.leader, "the servers")):
             time.sleep(FAULT_S)
         leader: Host = wait_until(servers.leader, "the servers")
         follower = max((host for host in servers.hosts if host is not leader), key=servers.connections)
@@ -145,7 +145,7 @@ class Brokers:
             with self.counting("a follower fails", follower):
                 fault.enter_context(servers.stalled(follower) if turn % 2 else cut_off(follower))
                 time.sleep(FAULT_S)
-            with self.counting("it returns", follower):
+            with self.counting("the follower returns", follower):
                 fault.close()
                 servers.catch_up()
 
@@ -160,5 +160,5 @@ def brokers(options: argparse.Namespace, servers: ZooKeeper) -> tuple[list[str],
              report.target(max(times), MOST_FAILOVER_S if group is cluster.broker else None)] for group, times in cluster.failovers.items()]
     plan = report.Median(cluster.plan_times).text("{:.1f}".format)
     return [report.table(["session timeout", "failover (s)", *faults, "target"], rows),
-            f"The columns of the faults count the interrupted partitions, out of {PARTITIONS * options.rounds}, and the lost sessions, out of "
+            f"A cell such as 20 / 0 counts the interrupted partitions, out of {PARTITIONS * options.rounds}, and the lost sessions, out of "
             f"{3 * options.rounds}. The controller's successor has stored its plan after {plan} s. {report.method(options.rounds)}"], []

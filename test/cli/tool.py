@@ -12,6 +12,11 @@ import time
 import unittest
 from pathlib import Path
 
+sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
+from stuck_processes import report_timeouts, threads_of
+
+report_timeouts()
+
 TOOL = sys.argv.pop(1) if len(sys.argv) > 1 else "build/check/zkr"
 # Without what is said to tests: programs that read their options from there take it for a mistake.
 PLAIN = {name: value for name, value in os.environ.items() if not name.startswith("ZKR_TEST_")}
@@ -30,7 +35,7 @@ def wait_until(holds, what, limit=20):
         if found:
             return found
         if time.monotonic() > deadline:
-            raise AssertionError(f"waited in vain: {what}")
+            raise AssertionError("\n".join([f"waited in vain: {what}", *threads_of(os.getpid())]))
         time.sleep(0.01)
 
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Tests what run_unittest.py adds to a wait for a process that times out."""
 
+import os
 import subprocess
 import sys
 import traceback
@@ -34,6 +35,13 @@ class timeouts(unittest.TestCase):
             report = self.report_of(lambda timeout: subprocess.run(["sleep", "60"], timeout=timeout, check=False, **options))
             self.assertEqual(report.count("TracerPid"), 1, report)
             self.assertNotIn("zombie", report)
+
+    def test_an_orphan_that_holds_the_output_is_named_as_the_cause(self):
+        reader, writer = os.pipe()
+        with open(reader, "rb") as given, open(writer, "wb"):
+            with subprocess.Popen(["sh", "-c", "exec 3<&0; cat <&3 &"], stdin=given, stdout=subprocess.PIPE) as ended:
+                os.waitid(os.P_PID, ended.pid, os.WEXITED | os.WNOWAIT)
+                self.assertIn("keeps its output open", self.report_of(ended.communicate))
 
 
 if __name__ == "__main__":

@@ -26,7 +26,8 @@ def with_report(wait):
             return wait(process, *arguments, **options)
         except subprocess.TimeoutExpired as timeout:
             if not hasattr(timeout, "__notes__"):  # communicate() calls wait()
-                timeout.add_note("\n".join(threads_of(process.pid)) or "The process has ended, but its output is still open.")
+                timeout.add_note("\n".join(threads_of(process.pid)) if process.poll() is None else
+                                 "The process has ended, but another process keeps its output open.")
             raise
     return reporting
 

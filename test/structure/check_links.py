@@ -47,7 +47,7 @@ def problems_of(root):
             if not target.exists():
                 yield f"{page.relative_to(root)}: there is no {link}"
             elif anchor and anchor not in anchors_of(target):
-                yield f"{page.relative_to(root)}: no heading is meant by {link}"
+                yield f"{page.relative_to(root)}: the heading of the link {link} does not exist"
 
 
 def main(root):

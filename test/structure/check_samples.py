@@ -46,7 +46,8 @@ def main():
             if block["sample"] is None:
                 wrong.append(f"{page.name}: a block of C++ without a file: {block['code'][:60]!r}")
             elif not is_current(root, block):
-                wrong.append(f"{page.name} shows {block['sample']} otherwise than it is; run with --update")
+                wrong.append(f"{page.name} differs from {block['sample']}; edit that file, and copy it into the page with "
+                             "test/structure/check_samples.py . --update")
             shown.add(block["sample"])
     if "--update" in sys.argv:
         return 0

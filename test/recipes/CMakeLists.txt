@@ -104,6 +104,7 @@ zkr_add_test(
   ONE_THREAD
   mutex/cohort_sim_test.cpp
   common/election_sim_test.cpp
+  common/lost_create_sim_test.cpp
   multi_lock/multi_lock_sim_test.cpp
   common/round_trips_test.cpp
   semaphore/semaphore_crowd_sim_test.cpp
